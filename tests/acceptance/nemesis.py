@@ -11,6 +11,7 @@ from random import Random
 from raftsim.agent.process import DEAD, PAUSED
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.credentials import NO_CREDENTIALS
+from tests.polling import wait_until
 
 KINDS = ("kill", "pause", "partition")
 TARGETS = ("leader", "follower", "two")
@@ -77,25 +78,17 @@ class Nemesis:
         return [leader if target == "leader" else self._rng.choice(followers)]
 
     async def _leader(self) -> str:
-        """Wait for a leader and return its name. Raises TimeoutError."""
-        async with asyncio.timeout(LEADER_BOUND_S):
-            while True:
-                leader = leader_of(await asyncio.to_thread(self._cluster.status))
-                if leader is not None:
-                    self.terms = (self.terms[0] or leader.term, leader.term)
-                    return leader.name
-                await asyncio.sleep(0.02)
+        """Wait for a leader and return its name."""
+        leader = await asyncio.to_thread(wait_until, lambda: leader_of(self._cluster.status()), within_s=LEADER_BOUND_S)
+        self.terms = (self.terms[0] or leader.term, leader.term)
+        return leader.name
 
 
 async def until_converged(cluster: LocalCluster, within_s: float) -> None:
-    """Wait until every server runs and all have the same applied index. Raises TimeoutError."""
+    """Wait until every server runs and all have the same applied index."""
 
-    def applied() -> set[object]:
-        return {status.raft and status.raft["applied_index"] for status in cluster.status()}
+    def has_converged() -> bool:
+        indexes = {status.raft and status.raft["applied_index"] for status in cluster.status()}
+        return len(indexes) == 1 and None not in indexes
 
-    async with asyncio.timeout(within_s):
-        while True:
-            indexes = await asyncio.to_thread(applied)
-            if len(indexes) == 1 and None not in indexes:
-                return
-            await asyncio.sleep(0.05)
+    await asyncio.to_thread(wait_until, has_converged, within_s=within_s)

@@ -13,9 +13,10 @@ from urllib.error import URLError
 
 from nomadpy import Client, Config
 
-from tests.agent.processes import PATIENCE_S, wait_until
+from tests.agent.processes import PATIENCE_S
 from tests.cli.terminal import environment, run
 from tests.network.helpers import reserved_ports
+from tests.polling import wait_until
 
 
 class ShimServer:

@@ -10,6 +10,7 @@ from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_status import NodeStatus
 from tests.acceptance.load import until_acked, writers
 from tests.depth import scaled
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.live, pytest.mark.timeout(300)]
 
@@ -21,12 +22,11 @@ def addresses(cluster: LocalCluster) -> list[str]:
 
 
 async def new_leader(cluster: LocalCluster, old: NodeStatus) -> NodeStatus:
-    async with asyncio.timeout(NEW_LEADER_BOUND_S):
-        while True:
-            leader = leader_of(await asyncio.to_thread(cluster.status))
-            if leader is not None and leader.term > old.term and leader.name != old.name:
-                return leader
-            await asyncio.sleep(0.02)
+    def successor() -> NodeStatus | None:
+        leader = leader_of(cluster.status())
+        return leader if leader and leader.term > old.term and leader.name != old.name else None
+
+    return await asyncio.to_thread(wait_until, successor, within_s=NEW_LEADER_BOUND_S)
 
 
 async def test_acknowledged_writes_survive_leader_kills(cluster: LocalCluster) -> None:

@@ -18,8 +18,8 @@ from nomadpy.operator_autopilot import AutopilotConfiguration, OperatorHealthRep
 from nomadpy.variables import ErrCASConflict
 
 from tests.acceptance.shim_server import ShimServer, shim_server
-from tests.agent.processes import wait_until
 from tests.network.helpers import reserved_ports
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

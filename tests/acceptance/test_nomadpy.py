@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 
 import pytest
@@ -12,6 +11,7 @@ from nomadpy.operator_autopilot import OperatorHealthReply
 from nomadpy.variables import ErrCASConflict
 
 from raftsim.local_cluster.cluster import LocalCluster
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.integration, pytest.mark.live]
 UUID_CHARS = 36
@@ -33,14 +33,7 @@ def client_of(cluster: LocalCluster, name: str = "n1") -> Client:
 
 def healthy(client: Client) -> OperatorHealthReply:
     """Wait until the cluster is healthy and return the reply. The leader updates it every two seconds."""
-    deadline = time.monotonic() + 20
-    while True:
-        try:
-            return client.operator.autopilot_server_health()[0]
-        except UnexpectedResponseError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.1)
+    return wait_until(client.operator.autopilot_server_health, retry_on=UnexpectedResponseError)[0]
 
 
 def test_operator_api(cluster: LocalCluster) -> None:

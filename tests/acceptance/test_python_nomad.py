@@ -15,8 +15,8 @@ from nomad.api.exceptions import (
 )
 
 from raftsim.local_cluster.cluster import LocalCluster
-from tests.agent.processes import wait_until
 from tests.cli.terminal import run
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

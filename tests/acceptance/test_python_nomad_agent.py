@@ -11,10 +11,9 @@ from nomad.api.exceptions import BaseNomadException
 
 from raftsim.local_cluster.cluster import LocalCluster
 from tests.acceptance.test_python_nomad import client
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
-
-BOUND_S = 30.0  # generous: this machine may be busy
 
 
 def statuses(cluster: LocalCluster, asked: str) -> dict[str, str]:
@@ -22,16 +21,7 @@ def statuses(cluster: LocalCluster, asked: str) -> dict[str, str]:
 
 
 async def wait_for_statuses(wanted: Callable[[], Mapping[str, str]], expected: Mapping[str, str]) -> None:
-    found: Mapping[str, str] = {}
-    try:
-        async with asyncio.timeout(BOUND_S):
-            while True:
-                found = await asyncio.to_thread(wanted)
-                if found == expected:
-                    return
-                await asyncio.sleep(0.05)
-    except TimeoutError:
-        pytest.fail(f"expected {expected}, the last seen was {found}")
+    await asyncio.to_thread(wait_until, lambda: wanted() == expected)
 
 
 def test_agent_self_regions_and_nodes(shared_cluster: LocalCluster) -> None:
@@ -52,12 +42,13 @@ def test_agent_self_regions_and_nodes(shared_cluster: LocalCluster) -> None:
 async def test_metrics_include_raft_gauges(shared_cluster: LocalCluster) -> None:
     leader = client(shared_cluster, shared_cluster.select("leader").plan.name)
     leader.variable.create_variable("app/db", {"Items": {"user": "u"}})
-    metrics: dict[str, dict[str, Any]] = {}
-    async with asyncio.timeout(BOUND_S):
-        while "nomad.raft.leader.lastContact" not in metrics:
-            await asyncio.sleep(0.05)
-            found = await asyncio.to_thread(leader.metrics.get_metrics)
-            metrics = {number["Name"]: number for kind in ("Counters", "Gauges", "Samples") for number in found[kind]}
+
+    def complete_metrics() -> dict[str, dict[str, Any]]:
+        found = leader.metrics.get_metrics()
+        metrics = {number["Name"]: number for kind in ("Counters", "Gauges", "Samples") for number in found[kind]}
+        return metrics if "nomad.raft.leader.lastContact" in metrics else {}
+
+    metrics = await asyncio.to_thread(wait_until, complete_metrics)
     assert metrics["nomad.raft.lastIndex"]["Value"] >= metrics["nomad.raft.appliedIndex"]["Value"] > 0
     assert metrics["nomad.raft.peers"]["Value"] == 3
     assert metrics["nomad.nomad.agent.http.connections"]["Value"] >= 1

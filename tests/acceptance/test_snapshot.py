@@ -13,7 +13,7 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.server.storage.snapshot_archive import META, STATE, SUMS
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 from tests.server.storage.craft import members, meta, packed, sums
 
 pytestmark = pytest.mark.live

@@ -15,7 +15,8 @@ from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.watch import watch
 from raftsim.products.servers import Servers
 from tests.acceptance.load import until_acked, writers
-from tests.agent.processes import raftsim, wait_until
+from tests.agent.processes import raftsim
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.integration, pytest.mark.live]
 

@@ -11,8 +11,8 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import parse
-from tests.agent.processes import wait_until
 from tests.cli.real_etcd import INSTALLED, Etcd
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.live, pytest.mark.products, pytest.mark.skipif(not INSTALLED, reason="etcd is not installed")]
 

@@ -7,8 +7,7 @@ import signal
 import subprocess
 import sys
 import threading
-import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from http.client import HTTPConnection
 from typing import Any
@@ -16,8 +15,8 @@ from typing import Any
 from raftsim.agent.free_ports import free_ports, reserve
 from raftsim.base import system
 from tests import forked
+from tests.polling import PATIENCE_S, wait_until
 
-PATIENCE_S = 60.0
 REAL = (sys.executable, "-m", "raftsim")
 
 
@@ -114,13 +113,6 @@ def running(*args: str, real: bool = False, **options: Any) -> Iterator[Running]
         command.wait()
         assert command.process.stdout is not None
         command.process.stdout.close()
-
-
-def wait_until(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < deadline, "timed out waiting for the condition"
-        time.sleep(0.02)
 
 
 def get(address: str, path: str) -> tuple[int, bytes]:

@@ -12,7 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from tests.agent.machines import Machines
-from tests.agent.processes import PATIENCE_S, Running, running, wait_until
+from tests.agent.processes import PATIENCE_S, Running, running
+from tests.polling import wait_until
 
 INITIAL = (1, 2, 3)
 # The ways to configure the initial servers. With "seed address" they must discover each other.

@@ -31,7 +31,8 @@ from raftsim.server.requests import OK, REFUSED, Outcome
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
-from tests.network.helpers import eventually, reserved_ports
+from tests.network.helpers import reserved_ports
+from tests.polling import eventually
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from raftsim.agent.agent import Agent
 from raftsim.agent.config import choose_ports, load, with_open_file_limit
 from raftsim.client import Client
 from tests.network.fake_dns import FakeDns
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 HOST = "127.0.0.1"
 

@@ -12,7 +12,7 @@ from raftsim.agent.contacts import Contacts, contact_all, log_progress
 from raftsim.network.dialer import Dialer
 from raftsim.network.resolver import Resolver
 from raftsim.raft.errors import ProtocolViolation
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 A, B, C = (f"127.0.0.{number}:4647" for number in (1, 2, 3))
 

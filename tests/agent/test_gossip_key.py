@@ -17,7 +17,8 @@ from raftsim.client import Client
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.agent.machines import Machines
-from tests.agent.processes import raftsim, running, wait_until
+from tests.agent.processes import raftsim, running
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 WARNING = "anyone who can reach the RPC port"

@@ -12,7 +12,7 @@ from raftsim.agent.free_ports import free_ports
 from raftsim.agent.gossip_port import GossipPort
 from raftsim.network.acceptor import Acceptor
 from raftsim.network.dialer import Dialer
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 HOST = "127.0.0.1"
 

@@ -28,7 +28,8 @@ from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
 from tests.agent.machines import Machines
-from tests.agent.processes import raftsim, running, wait_until
+from tests.agent.processes import raftsim, running
+from tests.polling import wait_until
 
 A, B, C = "127.0.0.1:4647", "127.0.0.1:4657", "127.0.0.1:4667"
 ID_A, ID_B = "11111111-1111-4111-8111-111111111111", "aaaaaaaa-1111-4111-8111-111111111111"

@@ -19,8 +19,9 @@ import pytest
 from raftsim.agent.free_ports import free_ports
 from raftsim.network.wire.foreign_protocols import HTTP_PORT
 from tests.agent.machines import Machines
-from tests.agent.processes import PATIENCE_S, Running, raftsim, running, wait_until
+from tests.agent.processes import PATIENCE_S, Running, raftsim, running
 from tests.network.helpers import reserved_ports
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

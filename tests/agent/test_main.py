@@ -16,7 +16,8 @@ from typing import Any
 import pytest
 
 from raftsim.agent.free_ports import free_ports
-from tests.agent.processes import PATIENCE_S, Running, alive, get, raftsim, running, wait_until
+from tests.agent.processes import PATIENCE_S, Running, alive, get, raftsim, running
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

@@ -14,7 +14,8 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent.systemd_notify import READY, notify
-from tests.agent.processes import PATIENCE_S, get, raftsim, running, wait_until
+from tests.agent.processes import PATIENCE_S, get, raftsim, running
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

@@ -13,7 +13,8 @@ import pytest
 from raftsim.agent.free_ports import free_ports
 from raftsim.agent.peers_json import PEERS_INFO, PEERS_JSON
 from raftsim.server.storage.data_dir import DataDir
-from tests.agent.processes import PATIENCE_S, Running, get, raftsim, running, wait_until
+from tests.agent.processes import PATIENCE_S, Running, get, raftsim, running
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

@@ -13,8 +13,8 @@ from types import SimpleNamespace
 import pytest
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
-from tests.agent.processes import wait_until
 from tests.capabilities import require_command
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

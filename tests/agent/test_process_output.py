@@ -20,7 +20,8 @@ from raftsim.agent.free_ports import free_ports
 from raftsim.agent.output_files import RotatingFile
 from raftsim.agent.output_queue import MAX_QUEUED_BYTES, OutputQueue
 from raftsim.agent.process_output import ProcessOutput
-from tests.agent.processes import PATIENCE_S, REAL, get, running, wait_until
+from tests.agent.processes import PATIENCE_S, REAL, get, running
+from tests.polling import wait_until
 
 Pipe = tuple[BinaryIO, TextIO]
 

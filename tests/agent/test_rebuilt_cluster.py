@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.agent.processes import raftsim, wait_until
+from tests.agent.processes import raftsim
 from tests.agent.rebuilds import INITIAL, WAYS, Site, rebuild_with_stale_n3
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

@@ -20,7 +20,8 @@ from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
 from tests.agent.machines import Machines
-from tests.agent.processes import running, wait_until
+from tests.agent.processes import running
+from tests.polling import wait_until
 
 A, B, C, D = (f"127.0.0.1:{4647 + 10 * number}" for number in range(4))
 THREE = of(A, B, C)

@@ -22,7 +22,6 @@ import subprocess
 import sys
 import termios
 import threading
-import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -31,6 +30,7 @@ from typing import Any, Self
 import pyte
 
 from tests.cli.terminal import TIMEOUT_S, environment
+from tests.polling import TimedOut, wait_until
 
 CTRL_C = "\x03"
 CTRL_Z = "\x1a"
@@ -172,15 +172,21 @@ class PseudoTerminal:
 
     def wait_until(self, condition: Callable[[], Any], description: str = "the condition") -> Any:
         """Wait until `condition` returns a true value, and return it. Fails early if the program exits."""
-        deadline = time.monotonic() + TIMEOUT_S
-        while True:
+
+        def check_screen() -> Any:
             has_exited = self.process.poll() is not None
             self._read_available()
-            if result := condition():
-                return result
-            assert not has_exited, f"exited with {self.process.returncode} before {description}:\n{self.transcript}"
-            assert time.monotonic() < deadline, f"timed out waiting for {description}:\n{self.text}"
-            time.sleep(_POLL_S)
+            result = condition()
+            assert result or not has_exited, (
+                f"exited with {self.process.returncode} before {description}:\n{self.transcript}"
+            )
+            return result
+
+        try:
+            return wait_until(check_screen, description, within_s=TIMEOUT_S, interval_s=_POLL_S)
+        except TimedOut as error:
+            error.add_note(self.text)
+            raise
 
     def wait(self) -> int:
         """Wait for the program to exit, and return its exit code."""

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from raftsim.agent.free_ports import free_ports
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 
 INSTALLED = shutil.which("etcd") is not None and shutil.which("etcdctl") is not None
 

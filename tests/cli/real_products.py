@@ -13,8 +13,9 @@ import signal
 import subprocess
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
 from http.client import HTTPException
 from itertools import pairwise
 from pathlib import Path
@@ -28,6 +29,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.products.programs import adapter_of
 from raftsim.products.registry import PRODUCTS as FACTS
+from tests import polling
 
 PATIENCE_S = 120.0
 _HTTP, _RPC, _GOSSIP = 5200, 5210, 5220  # the ports of server k are k higher
@@ -37,13 +39,7 @@ class Refused(Exception):
     """Raised when the product rejects a step."""
 
 
-def wait_until(condition: Callable[[], object], within_s: float = PATIENCE_S) -> None:
-    """Raises TimeoutError."""
-    end = time.monotonic() + within_s
-    while not condition():
-        if time.monotonic() > end:
-            raise TimeoutError(f"nothing happened within {within_s:g} s")
-        time.sleep(0.25)
+wait_until = partial(polling.wait_until, within_s=PATIENCE_S, interval_s=0.25)  # real products are slow
 
 
 class Servers:
@@ -154,8 +150,8 @@ class Servers:
     def writes(self, within_s: float = 0.0) -> bool:
         """Whether a write is acknowledged in time."""
         try:
-            wait_until(lambda: any(map(self.write, list(self.processes))), within_s or self.stopped_s)
-        except TimeoutError:
+            wait_until(lambda: any(map(self.write, list(self.processes))), within_s=within_s or self.stopped_s)
+        except polling.TimedOut:
             return False
         return True
 
@@ -217,10 +213,10 @@ class Servers:
             if verb in ("join", "start"):
                 wait_until(lambda: self.leader(name) and self.member(name, via))
             elif verb == "promote":
-                wait_until(lambda: self.member(name, via).get("Voter"), 40)
+                wait_until(lambda: self.member(name, via).get("Voter"), within_s=40)
             elif verb in ("remove", "leave"):
-                wait_until(lambda: self.members(via) and not self.member(name, via), 30)
-        except TimeoutError as error:
+                wait_until(lambda: self.members(via) and not self.member(name, via), within_s=30)
+        except polling.TimedOut as error:
             raise Refused(f"{verb} {name}: {error}") from None
 
     def follow(self, text: str, name: str, via: str) -> None:

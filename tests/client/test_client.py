@@ -15,7 +15,7 @@ from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from tests.client.helpers import IMPATIENT, QUICK, address, addresses
 from tests.network.cluster import Cluster
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 
 async def test_variables_are_put_read_listed_and_deleted(cluster: Cluster) -> None:

@@ -32,7 +32,8 @@ from raftsim.server.requests import (
     Query,
 )
 from tests.client.helpers import IMPATIENT, QUICK, scripted
-from tests.network.helpers import BOUND_S, eventually, reserved_ports
+from tests.network.helpers import BOUND_S, reserved_ports
+from tests.polling import eventually
 
 OPENED = Outcome(OK, {"outcome": "ok", "value": 7})
 DONE = Outcome(OK, {"outcome": "ok", "value": {"result": "ok", "variable": None, "index": 9}})

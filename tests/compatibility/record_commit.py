@@ -16,10 +16,10 @@ from typing import Any
 from urllib.request import ProxyHandler, Request, build_opener
 
 from benchmarks.isolation import isolate
-from tests.agent.processes import wait_until
 from tests.compatibility import record_since_0_5
 from tests.compatibility.commit_runner import PORT_OPTIONS, SWAP_STATE, CommitRunner
 from tests.compatibility.stored import COMMIT_INPUTS, PLAN_OPTIONS, SERVERS, STORED_HTTP_PORT
+from tests.polling import wait_until
 
 POLICY = 'namespace "default" { variables { path "app/*" { capabilities = ["read", "list"] } } }'
 

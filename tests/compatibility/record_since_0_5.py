@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 import shutil
 
-from tests.agent.processes import wait_until
 from tests.compatibility.commit_runner import PORT_OPTIONS, SWAP_STATE, CommitRunner
 from tests.compatibility.stored import ADDRESSES, HERE, SERVERS, read
+from tests.polling import wait_until
 
 # The random messages of messages.py may leave these fields at their defaults.
 PRINT_MESSAGES = """

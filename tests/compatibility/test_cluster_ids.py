@@ -10,9 +10,9 @@ import pytest
 
 from raftsim.raft.config import Server
 from raftsim.server.cluster_id import legacy_cluster_id
-from tests.agent.processes import wait_until
 from tests.agent.rebuilds import INITIAL, WAYS, Site, rebuild_with_stale_n3
 from tests.compatibility.test_rolling_upgrade import source_of
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.upgrade, pytest.mark.live]
 

@@ -4,9 +4,9 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.agent.processes import wait_until
 from tests.agent.rebuilds import INITIAL, Site
 from tests.compatibility.test_rolling_upgrade import source_of
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.upgrade, pytest.mark.live]
 

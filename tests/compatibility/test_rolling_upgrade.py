@@ -25,8 +25,9 @@ from raftsim.agent.free_ports import free_ports
 from raftsim.http.nomad_version import semantic_version
 from raftsim.sim.workload import Mix, with_values
 from tests.acceptance.historians import PATIENT, Historian, check_history, historian, until_all_succeed, work_beside
-from tests.agent.processes import PATIENCE_S, Running, wait_until
+from tests.agent.processes import PATIENCE_S, Running
 from tests.compatibility.stored import extract
+from tests.polling import wait_until
 
 REPOSITORY = Path(raftsim.__file__).parents[1]
 *OLDER_RELEASES, PREVIOUS_RELEASE = "d331539", "693641c2", "f72e7d9f", "71616699", "26c18acb", "dee8deda"

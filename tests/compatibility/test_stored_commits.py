@@ -27,7 +27,6 @@ from raftsim.server.storage.identity import read_identity
 from raftsim.server.storage.quorum_recovery import _read_entered
 from raftsim.web.trace_parts import TraceParts
 from tests.agent import processes
-from tests.agent.processes import wait_until
 from tests.compatibility.stored import (
     ADDRESSES,
     COMMIT_INPUTS,
@@ -42,6 +41,7 @@ from tests.compatibility.stored import (
     records_of,
     unpack_home,
 )
+from tests.polling import wait_until
 
 SINCE_F72E7D9F = [commit for commit in COMMITS if commit.name != "693641c2"]
 SINCE_71616699 = [commit for commit in SINCE_F72E7D9F if commit.name != "f72e7d9f"]

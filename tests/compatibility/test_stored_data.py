@@ -14,8 +14,9 @@ from raftsim.cli.commands.replay import DIFFERENT, SAME
 from raftsim.cli.main import main
 from raftsim.server.peer_messages import PEER_PROTOCOL
 from tests.agent import processes
-from tests.agent.processes import running, wait_until
+from tests.agent.processes import running
 from tests.compatibility.stored import RELEASES, copy, raftsim, read, unpack_home
+from tests.polling import wait_until
 
 
 @pytest.fixture(params=RELEASES, ids=lambda path: path.name)

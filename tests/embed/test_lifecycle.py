@@ -23,7 +23,7 @@ from raftsim.http.http_server import HttpServer
 from raftsim.network.addresses import endpoint
 from raftsim.network.live_server import LiveServer
 from raftsim.server.storage.directory_lock import Lock
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 
 @pytest.fixture

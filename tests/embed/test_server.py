@@ -12,7 +12,7 @@ from raftsim.machine.standard import standard_machine
 from raftsim.server import requests
 from raftsim.server.requests import UNKNOWN, Outcome
 from tests.embed.journal import Journal
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 
 async def test_failover_and_replacement_in_one_loop(embed, addresses):

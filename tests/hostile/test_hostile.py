@@ -21,6 +21,7 @@ from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo
 from tests.hostile.attacks import DROP, HALF, MARK, RESET, Attack, frame_attack, http_attack
 from tests.network.helpers import reserved_ports
+from tests.polling import eventually, wait_until
 
 pytestmark = [pytest.mark.integration, pytest.mark.live, pytest.mark.linux]
 
@@ -83,7 +84,7 @@ async def attack_and_verify(cluster: LocalCluster, peer_addresses: list[str], *,
         for port in (*http, *rpc):
             await crowd(port)
         enough = len(written) + 10
-        await until(lambda: len(written) >= enough, "writes continue")
+        await eventually(lambda: len(written) >= enough, "writes continue")
     growth = {name: size - sizes[name] for name, size in memory(cluster).items()}
     assert max(growth.values()) < MAX_GROWTH_KIB, growth
     after = await settled(cluster)
@@ -238,15 +239,8 @@ async def settled(cluster: LocalCluster) -> dict[str, Any]:
         found[:] = [raft for raft in reports if raft and raft["role"] == "leader"]
         return len(found) == 1 and all(raft and raft["leader"] == found[0]["leader"] for raft in reports)
 
-    await until(agreed, "one leader")
+    await asyncio.to_thread(wait_until, agreed, "one leader")
     return found[0]
-
-
-async def until(condition: Callable[[], bool], what: str) -> None:
-    async with asyncio.timeout(PATIENCE_S):
-        while not await asyncio.to_thread(condition):  # noqa: ASYNC110 - no event announces the condition
-            await asyncio.sleep(0.05)
-    assert condition(), what
 
 
 def memory(cluster: LocalCluster) -> dict[str, int]:

@@ -16,7 +16,7 @@ import pytest
 from raftsim.http.http_server import HttpServer
 from raftsim.network.limits import HttpLimits
 from tests.http.fakes import TOO_LARGE, Client, FakeAgent, exchange, membership, ok
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 LIMITS = HttpLimits()
 GET = b"GET /v1/regions HTTP/1.1\r\nHost: x\r\n\r\n"

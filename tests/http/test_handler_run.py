@@ -13,7 +13,7 @@ from raftsim.http.request_response import text_response
 from raftsim.network import turn_budget
 from raftsim.server.requests import STOPPED, Command, Query
 from tests.http.fakes import Client, exchange, ok, unknown
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 GET = b"GET /made HTTP/1.1\r\nHost: x\r\n\r\n"
 READ, WRITE = Query(("read",)), Command(b"write")

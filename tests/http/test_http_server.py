@@ -16,7 +16,7 @@ from raftsim.http.request_response import HttpResponse
 from raftsim.network.limits import HttpLimits
 from raftsim.server.requests import Outcome, Request
 from tests.http.fakes import PATIENCE_S, Client, FakeAgent, exchange, membership, ok
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 GET = b"GET /v1/regions HTTP/1.1\r\nHost: x\r\n\r\n"
 LEADER = b"GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n"

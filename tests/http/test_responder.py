@@ -18,7 +18,7 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.network import turn_budget
 from raftsim.network.limits import HttpLimits
 from tests.http.fakes import Client, FakeAgent, membership, ok
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 GET = b"GET /made HTTP/1.1\r\nHost: x\r\n\r\n"
 REGIONS = b"GET /v1/regions HTTP/1.1\r\nHost: x\r\n\r\n"

@@ -13,8 +13,9 @@ from pathlib import Path
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.network.addresses import GOSSIP_PORT, HTTP_PORT, RPC_PORT
-from tests.agent.processes import PATIENCE_S, get, wait_until
+from tests.agent.processes import PATIENCE_S, get
 from tests.isolation.decoy import Decoy
+from tests.polling import wait_until
 
 _DEMO_PORTS = [port + offset for offset in (0, 10, 20) for port in (HTTP_PORT, RPC_PORT)]
 DEFAULT_PORTS = (*_DEMO_PORTS, GOSSIP_PORT, 8500, 8200, 2379)  # The last three are Consul's, Vault's, and etcd's.

@@ -20,7 +20,8 @@ from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.state_dir import cluster_dir
-from tests.agent.processes import PATIENCE_S, alive, wait_until
+from tests.agent.processes import PATIENCE_S, alive
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

@@ -16,7 +16,8 @@ from raftsim.raft.config import of
 from raftsim.raft.log import bootstrapped
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.file_system import OS_FILES
-from tests.agent.processes import PATIENCE_S, wait_until
+from tests.agent.processes import PATIENCE_S
+from tests.polling import wait_until
 
 
 def test_clusters_on_the_same_ports_get_different_ids(tmp_path: Path) -> None:

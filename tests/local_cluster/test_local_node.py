@@ -15,7 +15,7 @@ from raftsim.cli.signals import interruptible
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.live, pytest.mark.unforked]
 

@@ -16,7 +16,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.merged_events import WINDOW_S, MergedEvents
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 from raftsim.trace.events import CRASH, DELIVER, ROLE, START
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.integration, pytest.mark.live]
 

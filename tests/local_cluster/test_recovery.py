@@ -25,7 +25,7 @@ from raftsim.server.storage.directory_lock import Lock
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.inspection import inspect
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

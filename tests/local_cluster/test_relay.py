@@ -17,7 +17,7 @@ from raftsim.local_cluster.cluster_spec import BACKEND_HOST, NodePlan
 from raftsim.local_cluster.local_node import BLOCKED, ClusterNode
 from raftsim.local_cluster.relay import Relay
 from raftsim.network.addresses import LOOPBACK
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.linux
 PATIENCE_S = 60

@@ -17,7 +17,8 @@ from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command, Outcome, Query
 from raftsim.server.storage.data_dir import DataDir
-from tests.network.helpers import eventually, info_of
+from tests.network.helpers import info_of
+from tests.polling import eventually
 
 SETTINGS = Settings(election_timeout_min_s=0.3, election_timeout_max_s=0.6, heartbeat_interval_s=0.05)
 NODE_SETTINGS = NodeSettings(leader_wait_s=10.0)

@@ -20,16 +20,6 @@ from raftsim.server.requests import OK, Outcome, Request
 BOUND_S = 60.0  # longer than any step of these tests takes on a busy machine
 
 
-async def eventually(condition: Callable[[], object], what: str = "") -> None:
-    """Wait until `condition` holds; fail after BOUND_S."""
-    try:
-        async with asyncio.timeout(BOUND_S):
-            while not condition():  # noqa: ASYNC110 - there is no event to wait for
-                await asyncio.sleep(0.002)
-    except TimeoutError:
-        raise AssertionError(f"never happened: {what or condition}") from None
-
-
 @contextlib.contextmanager
 def reserved_ports(count: int) -> Iterator[list[int]]:
     """Free ports. A socket stays bound to each, without listening, so that only the test's servers use them."""

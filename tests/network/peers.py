@@ -11,7 +11,8 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.server.peer_messages import PeerMessage
-from tests.network.helpers import FakeNode, eventually, info_of
+from tests.network.helpers import FakeNode, info_of
+from tests.polling import eventually
 
 LIMITS = RpcLimits(linger_s=0.1, max_frame_bytes=1 << 20)
 

@@ -13,7 +13,7 @@ from raftsim.network.acceptor import Acceptor
 from raftsim.network.file_budget import FileBudget
 from raftsim.network.resolver import Resolver
 from tests.network.fake_dns import FakeDns
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 HOST = "127.0.0.1"
 

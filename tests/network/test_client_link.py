@@ -32,8 +32,9 @@ from raftsim.network.wire.packing import pack
 from raftsim.server.requests import OK, REFUSED, TOO_LARGE, UNKNOWN, Command, Outcome, Query, RemovePeer
 from tests.client.helpers import Raw, address
 from tests.network.cluster import Cluster
-from tests.network.helpers import eventually, reserved_ports
+from tests.network.helpers import reserved_ports
 from tests.network.test_connection import FakeTransport, rpc_port
+from tests.polling import eventually
 
 
 @pytest.fixture

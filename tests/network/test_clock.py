@@ -15,7 +15,7 @@ from raftsim.network import clock as clock_module
 from raftsim.network.clock import FaultyClock, LoopClock
 from raftsim.network.event_loop import loop_factory
 from raftsim.server.faults.clock_model import ClockModel
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 LOOPS = [pytest.param(asyncio.new_event_loop, id="asyncio"), pytest.param(loop_factory(), id="installed")]
 Factory = Callable[[], asyncio.AbstractEventLoop]

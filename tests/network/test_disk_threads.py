@@ -11,7 +11,8 @@ from raftsim.raft.config import of
 from raftsim.raft.log import HardState, SnapshotMeta
 from raftsim.raft.output import ChunkRequest, StoredChunk, Write
 from raftsim.server.storage.errors import CorruptSnapshot, NoSpace, StorageError
-from tests.network.helpers import BOUND_S, eventually
+from tests.network.helpers import BOUND_S
+from tests.polling import eventually
 
 META = SnapshotMeta(5, 2, of("n1"), 1)
 WANTED = ChunkRequest("n2", 5, 3, 10)

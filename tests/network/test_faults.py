@@ -21,7 +21,8 @@ from raftsim.server.peer_messages import PeerMessage
 from raftsim.server.requests import OK, Outcome, RelayReply
 from raftsim.server.storage.files import OsDirectory
 from raftsim.trace.events import APPLY, DELIVER, DUPLICATE
-from tests.network.helpers import eventually, vote
+from tests.network.helpers import vote
+from tests.polling import eventually
 
 
 class Wire:

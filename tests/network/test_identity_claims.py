@@ -22,9 +22,10 @@ from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery_view import LEADERLESS, DiscoveryView
 from raftsim.server.roster import MAX_SEEN
 from tests.network.fake_dns import FakeDns
-from tests.network.helpers import FakeNode, eventually, info_of, vote
+from tests.network.helpers import FakeNode, info_of, vote
 from tests.network.peers import LIMITS
 from tests.network.test_clock import use_virtual_time
+from tests.polling import eventually
 
 
 class Process(FakeNode):

@@ -24,9 +24,10 @@ from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.network.wire.message_codec import encode
 from raftsim.server.discovery_view import DiscoveryView
 from raftsim.server.requests import Command
-from tests.network.helpers import BOUND_S, FakeNode, eventually, info_of, stop_listening, vote
+from tests.network.helpers import BOUND_S, FakeNode, info_of, stop_listening, vote
 from tests.network.test_clock import use_virtual_time
 from tests.network.test_connection import FakeTransport, rpc_port
+from tests.polling import eventually
 
 LIMITS = RpcLimits(linger_s=0.1, handshake_timeout_s=5.0, max_frame_bytes=10_000)
 

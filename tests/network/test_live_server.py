@@ -51,7 +51,8 @@ from raftsim.server.requests import (
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
 from tests.network.cluster import NODE_SETTINGS, SETTINGS, Cluster, read
-from tests.network.helpers import BOUND_S, eventually, info_of, reserved_ports, vote
+from tests.network.helpers import BOUND_S, info_of, reserved_ports, vote
+from tests.polling import eventually
 
 LOOPS = [pytest.param(asyncio.new_event_loop, id="asyncio"), pytest.param(loop_factory(), id="installed")]
 

@@ -15,7 +15,8 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command
 from raftsim.server.storage.data_dir import DataDir
 from tests.network.cluster import Cluster, read
-from tests.network.helpers import BOUND_S, eventually
+from tests.network.helpers import BOUND_S
+from tests.polling import eventually
 
 SMALL = NodeSettings(leader_wait_s=10.0, snapshot_threshold_entries=50, trailing_entries=10, snapshot_chunk_bytes=1000)
 

@@ -14,10 +14,11 @@ from raftsim.network.limits import RpcLimits
 from raftsim.network.peer_link import Link
 from raftsim.network.wire.handshake import Hello, encode_hello
 from tests.network.fake_dns import FakeDns
-from tests.network.helpers import eventually, info_of, stop_listening
+from tests.network.helpers import info_of, stop_listening
 from tests.network.peers import Peers, connected
 from tests.network.test_clock import use_virtual_time
 from tests.network.test_connection import FakeTransport, rpc_port
+from tests.polling import eventually
 
 
 async def test_peer_exit_is_detected_immediately_and_reported_once(

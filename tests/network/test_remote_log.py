@@ -22,10 +22,11 @@ from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.packing import pack
 from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
-from tests.network.helpers import FakeTap, eventually, stop_listening
+from tests.network.helpers import FakeTap, stop_listening
 from tests.network.peers import Peers
 from tests.network.test_clock import use_virtual_time
 from tests.network.test_connection import FakeTransport
+from tests.polling import eventually
 
 CLUSTER = "c"
 WANTED = LogRequest(CLUSTER, "DEBUG", as_json=True, location=False)

@@ -15,10 +15,11 @@ from raftsim.raft.log import COMMAND, Entry
 from raftsim.raft.messages import Append
 from raftsim.server.requests import OK, TOO_LARGE, UNKNOWN, Outcome, RelayReply
 from raftsim.trace.events import DELIVER, DROP
-from tests.network.helpers import BOUND_S, eventually, info_of, vote
+from tests.network.helpers import BOUND_S, info_of, vote
 from tests.network.peers import Member, Peers, connected, received
 from tests.network.test_connection import FakeTransport
 from tests.network.test_peer_link import FakeDialer
+from tests.polling import eventually
 
 
 async def test_three_servers_exchange_messages(peers: Peers) -> None:

@@ -10,8 +10,9 @@ from raftsim.network import transport
 from raftsim.network.wire.message_codec import encode
 from raftsim.raft.log import COMMAND, Entry
 from raftsim.raft.messages import Append
-from tests.network.helpers import eventually, vote
+from tests.network.helpers import vote
 from tests.network.peers import connected, received
+from tests.polling import eventually
 
 LARGE = Append(1, "n1", "n2", 0, 0, [Entry(1, COMMAND, b"x" * 1_000_000)])
 HEARTBEAT = Append(1, "n1", "n2", 0, 0, urgent=True)

@@ -1,6 +1,5 @@
 """`raftsim record`: converting a live cluster's history into a scenario."""
 
-import time
 from pathlib import Path
 
 import pytest
@@ -14,7 +13,7 @@ from raftsim.local_cluster.history import HistoryEvent, read_history
 from raftsim.ops.record_cluster import ScenarioFromLog
 from raftsim.scenario.interactive.recorded_steps import MAX_ACTIONS
 from raftsim.scenario.language.load import load
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 
 PLAN = Plan(ClusterSpec(), tuple(NodePlan(f"n{i}", f"id{i}", 4000 + i, 5000 + i, "") for i in (1, 2, 3, 4)))
 STARTUP = [
@@ -129,9 +128,7 @@ def test_record_a_live_cluster(
         monkeypatch.setenv("NOMAD_ADDR", f"http://{second.http_address}")
         assert main(["operator", "raft", "remove-peer", f"-peer-address={first.rpc_address}"]) == 0
         cluster.isolate(second.name)
-        deadline = time.monotonic() + 60
-        while leader_of(cluster.status()) is not None and time.monotonic() < deadline:
-            time.sleep(0.05)
+        wait_until(lambda: leader_of(cluster.status()) is None)
         assert len(cluster.heal()) == 2
         assert cluster.await_leader(60)
         # A separate thread writes each server's log, so the election may not be in it yet.

@@ -13,9 +13,9 @@ import pytest
 
 from raftsim.agent.process import DEAD, ProcessId
 from raftsim.products.registry import PRODUCTS, REAL_PRODUCTS
-from tests.agent.processes import wait_until
 from tests.cli.terminal import COMMAND, environment
 from tests.http.acl.nomad import APART, obstacle
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.products, pytest.mark.live, pytest.mark.linux, pytest.mark.timeout(600)]
 

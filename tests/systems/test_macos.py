@@ -10,7 +10,8 @@ import sys
 
 import pytest
 
-from tests.agent.processes import PATIENCE_S, alive, wait_until
+from tests.agent.processes import PATIENCE_S, alive
+from tests.polling import wait_until
 from tests.prerequisites import not_applicable
 from tests.systems import imitating
 

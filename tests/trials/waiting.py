@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import TypeVar
+
+from tests.polling import TimedOut, wait_until
 
 T = TypeVar("T")
 Result = TypeVar("Result")
@@ -19,20 +20,18 @@ class SetupError(Exception):
 
 def poll(probe: Callable[[], T | None], seconds: float) -> T | None:
     """Return the first true result of `probe`, or None after `seconds`."""
-    deadline = time.monotonic() + seconds
-    while not (result := probe()):
-        if time.monotonic() > deadline:
-            return None
-        time.sleep(_POLL_SECONDS)
-    return result
+    try:
+        return wait_until(probe, within_s=seconds, interval_s=_POLL_SECONDS)
+    except TimedOut:
+        return None
 
 
 def wait_for(probe: Callable[[], T | None], description: str, seconds: float = 60) -> T:
     """Return the first true result of `probe`. Raises SetupError after `seconds`."""
-    result = poll(probe, seconds)
-    if result is None:
-        raise SetupError(f"timed out waiting for {description}")
-    return result
+    try:
+        return wait_until(probe, description, within_s=seconds, interval_s=_POLL_SECONDS)
+    except TimedOut as error:
+        raise SetupError(str(error)) from None
 
 
 def in_parallel(function: Callable[[T], Result], items: Iterable[T]) -> list[Result]:

@@ -18,7 +18,7 @@ from raftsim.base.errors import Refused
 from raftsim.scenario.interactive.pace import Pace
 from raftsim.trace.recent_events import BATCH_EVENTS
 from raftsim.web.page_server import MAX_STEP_BYTES, MAX_VIEWERS, PageServer
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 from tests.web.asking import TIMEOUT_S, Answer, ask, error_of
 
 CRASH = '{"crash": "leader"}'

@@ -5,8 +5,9 @@ from __future__ import annotations
 import base64
 import json
 import signal
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextlib import ExitStack, closing
+from functools import partial
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from random import Random
@@ -17,12 +18,9 @@ from raftsim.network.addresses import HTTP_PORT, RPC_PORT
 from raftsim.server.status_types import ServerStatus
 from tests.acceptance.netns.lan import Host, Lan
 from tests.agent.processes import PATIENCE_S, Running, running
-from tests.trials.waiting import poll
+from tests.polling import wait_until
 
-
-def eventually(condition: Callable[[], object]) -> bool:
-    """Return whether the condition holds within a generous timeout. Slow polling leaves the CPU to the servers."""
-    return poll(condition, 2 * PATIENCE_S) is not None
+wait_patiently = partial(wait_until, within_s=2 * PATIENCE_S, interval_s=0.25)  # leaves the CPU to the servers
 
 
 class Server:
@@ -35,7 +33,7 @@ class Server:
     def start(self) -> None:
         with self.host.entered():
             self.agents.append(self._cleanup.enter_context(running("agent", f"-config={self._config_path}", real=True)))
-        assert eventually(lambda: self.request("GET", "/v1/raftsim/status"))
+        wait_patiently(lambda: self.request("GET", "/v1/raftsim/status"))
 
     def kill(self) -> None:
         self.agents[-1].end(signal.SIGKILL)
@@ -93,6 +91,6 @@ class Cluster:
             path.write_text(json.dumps(with_dotted_keys(config, settings or {})))
             self.servers.append(Server(host, path, self._cleanup))
             self.servers[-1].start()
-        assert eventually(lambda: self.servers[0].put("ready"))
-        assert eventually(lambda: all(server.has("ready") and server.voters() == count for server in self.servers))
+        wait_patiently(lambda: self.servers[0].put("ready"))
+        wait_patiently(lambda: all(server.has("ready") and server.voters() == count for server in self.servers))
         return sorted(self.servers, key=lambda server: server.status()["role"] != "leader")

@@ -10,7 +10,7 @@ from http.client import HTTPConnection
 import pytest
 
 from raftsim.network.addresses import HTTP_PORT
-from tests.acceptance.netns.servers import Cluster, eventually
+from tests.acceptance.netns.servers import Cluster, wait_patiently
 from tests.agent.processes import PATIENCE_S
 
 pytestmark = [pytest.mark.netns, pytest.mark.live, pytest.mark.linux]
@@ -33,10 +33,10 @@ def test_client_host_is_served_after_a_power_loss(lan_cluster: Cluster) -> None:
             connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, DISCARD_ON_CLOSE)
         assert server.request("GET", LEADER_PATH, client=client) is None
         # A retransmission would reveal the dead connections without keepalive.
-        assert eventually(lambda: "unacked" not in server.host.run("ss --tcp --numeric --info state established"))
+        wait_patiently(lambda: "unacked" not in server.host.run("ss --tcp --numeric --info state established"))
         client.isolate()
     client.heal()
-    assert eventually(lambda: server.request("GET", LEADER_PATH, client=client))
+    wait_patiently(lambda: server.request("GET", LEADER_PATH, client=client))
 
 
 def test_removed_server_rejoins_without_waiting_for_the_retry_interval(lan_cluster: Cluster) -> None:
@@ -49,9 +49,9 @@ def test_removed_server_rejoins_without_waiting_for_the_retry_interval(lan_clust
     log = follower.agents[-1].lines
     lines_before = len(log)
     follower.host.isolate()
-    assert eventually(lambda: leader.voters() == 2)
-    assert eventually(lambda: any("joining: " in line for line in log[lines_before:])), "no join attempt failed"
+    wait_patiently(lambda: leader.voters() == 2)
+    wait_patiently(lambda: any("joining: " in line for line in log[lines_before:]), "a failed join attempt")
     assert leader.put("missed")
     follower.host.heal()
-    assert eventually(lambda: follower.has("missed"))
-    assert eventually(lambda: leader.voters() == 3)
+    wait_patiently(lambda: follower.has("missed"))
+    wait_patiently(lambda: leader.voters() == 3)

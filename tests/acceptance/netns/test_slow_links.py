@@ -7,7 +7,8 @@ from itertools import count
 
 import pytest
 
-from tests.acceptance.netns.servers import Cluster, Server, eventually
+from tests.acceptance.netns.servers import Cluster, Server, wait_patiently
+from tests.polling import TimedOut
 from tests.prerequisites import not_applicable
 
 SNAPSHOT = "snapshot"
@@ -41,7 +42,11 @@ class Backlog:
         return self.follower.has("last")
 
     def check_catch_up(self) -> None:
-        assert eventually(self.is_applied), f"received {self.traffic_ratio():.2f} times the missing bytes"
+        try:
+            wait_patiently(self.is_applied)
+        except TimedOut as error:
+            error.add_note(f"received {self.traffic_ratio():.2f} times the missing bytes")
+            raise
         assert 1 <= self.traffic_ratio() <= MAX_TRAFFIC_RATIO
         assert (self.follower.status()["snapshot_index"] > 0) == (self.method == SNAPSHOT)
         status = self.leader.status()
@@ -65,7 +70,7 @@ def discard_log(server: Server) -> None:
     defaults = server.status()["compaction"]
     assert server.request("PUT", "/v1/raftsim/compaction", {"snapshot_threshold_entries": 2, "trailing_entries": 0})
     assert server.put("trigger")
-    assert eventually(lambda: server.status()["snapshot_index"])
+    wait_patiently(lambda: server.status()["snapshot_index"])
     assert server.request("PUT", "/v1/raftsim/compaction", defaults)
 
 
@@ -77,21 +82,21 @@ def write_until_applied(backlog: Backlog, size: int) -> None:
         assert backlog.leader.put(f"concurrent/{next(numbers)}", size)
         return backlog.is_applied()
 
-    assert eventually(write_and_check)
+    wait_patiently(write_and_check)
     assert backlog.leader.put("after")
-    assert eventually(lambda: backlog.follower.has("after"))
+    wait_patiently(lambda: backlog.follower.has("after"))
 
 
 def test_writes_resume_when_the_quorum_needs_a_slow_follower(lan_cluster: Cluster, method: str) -> None:
     leader, other, follower = lan_cluster.start()
     backlog = fall_behind(leader, follower, method, 3_000_000)
     other.kill()
-    assert eventually(lambda: leader.status()["role"] != "leader")
+    wait_patiently(lambda: leader.status()["role"] != "leader")
     follower.host.limit_downlink(4)
     follower.start()
-    assert eventually(lambda: leader.status()["role"] == "leader")
+    wait_patiently(lambda: leader.status()["role"] == "leader")
     term = leader.status()["term"]
-    assert eventually(lambda: leader.put("resumed"))
+    wait_patiently(lambda: leader.put("resumed"))
     replace(backlog, term=term).check_catch_up()
 
 
@@ -117,7 +122,7 @@ def test_bandwidth_collapses_while_the_quorum_needs_the_follower(lan_cluster: Cl
     backlog = fall_behind(leader, follower, method, 6_000_000)
     follower.host.limit_downlink(1, after_bytes=4_000_000)
     follower.start()
-    assert eventually(lambda: backlog.traffic_ratio() > 0.5)
+    wait_patiently(lambda: backlog.traffic_ratio() > 0.5)
     other.kill()
     backlog.check_catch_up()
     assert leader.put("after")
@@ -138,7 +143,7 @@ def test_transfer_resumes_after_a_connection_reset(lan_cluster: Cluster, method:
     backlog = fall_behind(leader, follower, method, 5_000_000)
     follower.host.limit_downlink(4)
     follower.start()
-    assert eventually(lambda: backlog.traffic_ratio() > 0.5)
+    wait_patiently(lambda: backlog.traffic_ratio() > 0.5)
     if not follower.host.reset_connections(leader.host):
         pytest.skip(not_applicable("the kernel can't reset connections without CONFIG_INET_DIAG_DESTROY"))
     backlog.check_catch_up()

@@ -15,7 +15,8 @@ from raftsim.agent.free_ports import free_ports
 from tests.acceptance.procedures.deployment import Deployment
 from tests.acceptance.procedures.styles import INITIAL, Admission, Settings, Style
 from tests.acceptance.procedures.transcript import note
-from tests.agent.processes import Running, running, wait_until
+from tests.agent.processes import Running, running
+from tests.polling import wait_until
 
 # The generous threshold keeps servers healthy on a busy test host.
 AUTOPILOT = {"server_stabilization_time": "100ms", "last_contact_threshold": "10s"}

@@ -10,7 +10,8 @@ from typing import Any
 
 from tests.acceptance.procedures.styles import Admission
 from tests.acceptance.procedures.transcript import note
-from tests.agent.processes import get, raftsim, wait_until
+from tests.agent.processes import get, raftsim
+from tests.polling import wait_until
 
 
 class Deployment(ABC):
@@ -69,7 +70,7 @@ class Deployment(ABC):
         return json.loads(body) if code == 200 else None
 
     def status(self, name: str) -> dict[str, Any]:
-        return wait_for_result(lambda: self.query(name, "/v1/raftsim/status"))
+        return wait_until(lambda: self.query(name, "/v1/raftsim/status"))
 
     def configuration(self) -> dict[str, Any]:
         """Return the committed Raft configuration."""
@@ -78,7 +79,7 @@ class Deployment(ABC):
             configuration = self.query(self.members[0], "/v1/raftsim/members")
             return configuration if configuration and configuration["committed"] else None
 
-        return wait_for_result(read_if_committed)
+        return wait_until(read_if_committed)
 
     def peers(self) -> list[dict[str, Any]]:
         return self.configuration()["servers"]
@@ -92,7 +93,7 @@ class Deployment(ABC):
         return any(peer["id"] == server_id and peer["voter"] and not peer["returning"] for peer in self.peers())
 
     def leader(self) -> str:
-        return wait_for_result(lambda: [name for name in self.members if self.status(name)["role"] == "leader"])[0]
+        return wait_until(lambda: [name for name in self.members if self.status(name)["role"] == "leader"])[0]
 
     def run(self, *arguments: str, via: str = "") -> str | None:
         """Run a command against a member, and return its output, or None if it fails."""
@@ -149,16 +150,3 @@ class Deployment(ABC):
     def note_logs(self) -> None:
         for name, address in self.rpc.items():
             note(f"--- {name} at {address}\n{self.log(name)}")
-
-
-def wait_for_result(attempt: Callable[[], Any]) -> Any:
-    """Return the first result that isn't empty or None."""
-    result = None
-
-    def has_result() -> bool:
-        nonlocal result
-        result = attempt()
-        return bool(result)
-
-    wait_until(has_result)
-    return result

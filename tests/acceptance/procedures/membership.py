@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tests.acceptance.procedures.deployment import Deployment
 from tests.acceptance.procedures.writers import Writers
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 
 
 def grow(deployment: Deployment, writers: Writers) -> None:

@@ -10,7 +10,8 @@ from contextlib import contextmanager
 
 from tests.acceptance.procedures.deployment import Deployment
 from tests.acceptance.procedures.writers import Writers
-from tests.agent.processes import get, raftsim, wait_until
+from tests.agent.processes import get, raftsim
+from tests.polling import wait_until
 
 REJECTION = "is from before a peers.json recovery"
 

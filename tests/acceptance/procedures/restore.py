@@ -5,9 +5,10 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from tests.acceptance.procedures.deployment import Deployment, wait_for_result
+from tests.acceptance.procedures.deployment import Deployment
 from tests.acceptance.procedures.writers import Writers
-from tests.agent.processes import raftsim, wait_until
+from tests.agent.processes import raftsim
+from tests.polling import wait_until
 
 
 def save_backup(deployment: Deployment, writers: Writers, archive: Path) -> set[str]:
@@ -33,7 +34,7 @@ def rebuild(deployment: Deployment, writers: Writers) -> None:
 def restore(deployment: Deployment, writers: Writers, archive: Path, archived: set[str]) -> None:
     """Restore the backup, which deletes exactly the writes that the rebuilt cluster applied before the restore."""
     wait_until(lambda: deployment.run("operator", "snapshot", "restore", str(archive)))
-    restored = wait_for_result(lambda: deployment.query("n1", f"/v1/var/{min(archived)}"))
+    restored = wait_until(lambda: deployment.query("n1", f"/v1/var/{min(archived)}"))
     writers.wait_for_progress()  # every write from before the restore now has its response
     writers.expect_loss([path for path, index in writers.acknowledged().items() if index < restored["ModifyIndex"]])
     writers.expect_restored(archived)

@@ -12,9 +12,10 @@ from itertools import count
 
 from raftsim.client import Client, Refused, Unknown
 from tests.acceptance.historians import PATIENT
-from tests.acceptance.procedures.deployment import Deployment, wait_for_result
+from tests.acceptance.procedures.deployment import Deployment
 from tests.acceptance.procedures.transcript import note
-from tests.agent.processes import PATIENCE_S, wait_until
+from tests.agent.processes import PATIENCE_S
+from tests.polling import wait_until
 
 BUSY = ("busy-1", "busy-2")
 WRITE_INTERVAL_S = 0.05  # limits the load, so that the servers get most of the CPU
@@ -141,4 +142,4 @@ def writing_to(addresses: Sequence[str]) -> Iterator[Writers]:
 
 
 def _list_paths(deployment: Deployment, name: str, route: str) -> set[str]:
-    return {variable["Path"] for variable in wait_for_result(lambda: deployment.query(name, route))}
+    return {variable["Path"] for variable in wait_until(lambda: deployment.query(name, route))}

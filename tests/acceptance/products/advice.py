@@ -22,6 +22,7 @@ from tests.acceptance.products.states import Row, raftsim, roles
 from tests.cli.real_etcd import Etcd
 from tests.cli.real_products import PRODUCTS, Consul, Servers, Vault, wait_until
 from tests.ops.plan.plans import plan
+from tests.polling import TimedOut
 
 # etcd's gateway only accepts POST.
 READING_CALLS = {"/v3/cluster/member/list", "/v3/maintenance/status", "/v3/kv/range"}
@@ -30,8 +31,8 @@ READING_BODIES = {"{}", r"{\"key\": \"aGVhbHRo\", \"count_only\": true}"}  # as 
 
 def _happens(condition: Callable[[], object], within_s: float = 120) -> bool:
     try:
-        wait_until(condition, within_s)
-    except TimeoutError:
+        wait_until(condition, within_s=within_s)
+    except TimedOut:
         return False
     return True
 

@@ -15,6 +15,7 @@ from raftsim.products.registry import PRODUCTS as FACTS
 from tests.acceptance.products.states import Row
 from tests.cli.real_products import wait_until
 from tests.cli.terminal import COMMAND
+from tests.polling import TimedOut
 
 OUTAGES = {  # the arguments of each run, and words that its output must have
     "etcd": {
@@ -61,8 +62,8 @@ class Terminal:
             return not done.returncode
 
         try:
-            wait_until(succeeds, 60)
-        except TimeoutError:
+            wait_until(succeeds, within_s=60)
+        except TimedOut:
             raise TimeoutError(f"{command}: {said[0]}") from None
         return said[0]
 

@@ -15,8 +15,9 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.credentials import NO_CREDENTIALS
 from raftsim.local_cluster.select_cluster import select_cluster
 from raftsim.local_cluster.state_dir import existing_cluster
-from tests.agent.processes import alive, free_base_ports, get, raftsim, wait_until
+from tests.agent.processes import alive, free_base_ports, get, raftsim
 from tests.local_cluster import conftest
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 home = conftest.home  # every test gets its own state directory

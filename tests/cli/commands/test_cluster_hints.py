@@ -14,10 +14,11 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
 from tests import forked
-from tests.agent.processes import free_base_ports, raftsim, run_to_exit, running, wait_until
+from tests.agent.processes import free_base_ports, raftsim, run_to_exit, running
 from tests.cli.commands.test_cluster import error_of, nodes, ok
 from tests.cli.terminal import run_on_terminal
 from tests.local_cluster import conftest
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 home = conftest.home

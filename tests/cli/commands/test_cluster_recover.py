@@ -6,10 +6,11 @@ import signal
 import pytest
 
 from tests import forked
-from tests.agent.processes import raftsim, run_to_exit, running, wait_until
+from tests.agent.processes import raftsim, run_to_exit, running
 from tests.cli.commands.test_cluster import error_of, nodes, ok
 from tests.cli.pseudo_terminal import PseudoTerminal
 from tests.local_cluster import conftest
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 home = conftest.home

@@ -12,8 +12,9 @@ from pathlib import Path
 import pytest
 
 from tests.agent import processes
-from tests.agent.processes import alive, free_base_ports, get, raftsim, wait_until
+from tests.agent.processes import alive, free_base_ports, get, raftsim
 from tests.local_cluster import conftest
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 home = conftest.home  # every test gets its own state directory

@@ -23,8 +23,9 @@ from raftsim.raft.output import Write
 from raftsim.server.operator_restore import restore_steps
 from raftsim.server.requests import OK, Outcome, RestoreStep
 from raftsim.server.storage.data_dir import DataDir
-from tests.agent.processes import get, raftsim, running, wait_until
+from tests.agent.processes import get, raftsim, running
 from tests.cli.stub import Stub
+from tests.polling import wait_until
 
 A, B, C = "127.0.0.1:4647", "127.0.0.1:4657", "127.0.0.1:4667"
 ID_A, ID_B = "11111111-1111-4111-8111-111111111111", "aaaaaaaa-1111-4111-8111-111111111111"

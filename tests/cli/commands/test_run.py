@@ -12,7 +12,6 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
@@ -22,6 +21,7 @@ from raftsim.cli.main import main
 from raftsim.scenario import library
 from tests.cli.terminal import CRASH, run_on_terminal
 from tests.docs.pages import DOCS, blocks
+from tests.polling import wait_until
 
 PASSES = "name: passes\nsteps:\n  - until: {leader: one}\n"
 VIOLATED = "name: violated\nsteps:\n  - until: {term: '> 90'}\n    within: 1s\n"
@@ -275,7 +275,7 @@ def test_interrupted_live_run_cleans_up(trigger: str, number: signal.Signals, tm
         try:
             assert process.stdout is not None
             if TRIGGERS[trigger]:
-                wait_for(lambda: list(tmp_path.glob(TRIGGERS[trigger])))
+                wait_until(lambda: list(tmp_path.glob(TRIGGERS[trigger])), interval_s=0.002)
             else:
                 assert any(line.endswith("run 3600 s\n") for line in process.stdout)
             process.send_signal(number)
@@ -284,9 +284,9 @@ def test_interrupted_live_run_cleans_up(trigger: str, number: signal.Signals, tm
         finally:
             process.kill()
     if number == signal.SIGKILL:
-        wait_for(lambda: not servers_of(tmp_path))
+        wait_until(lambda: not servers_of(tmp_path))
     assert not list(tmp_path.glob("raftsim-*"))
-    wait_for(lambda: not servers_of(tmp_path))
+    wait_until(lambda: not servers_of(tmp_path))
 
 
 def servers_of(directory: Path) -> list[str]:
@@ -297,13 +297,6 @@ def servers_of(directory: Path) -> list[str]:
             if f"{directory}/raftsim-run-" in path.read_text(errors="replace"):
                 found.append(path.parent.name)
     return found
-
-
-def wait_for(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.002)
 
 
 def test_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -11,8 +11,9 @@ import pytest
 
 from raftsim import __version__
 from raftsim.agent.free_ports import free_ports
-from tests.agent.processes import PATIENCE_S, wait_until
+from tests.agent.processes import PATIENCE_S
 from tests.cli.terminal import environment, run
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.integration, pytest.mark.live]
 

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from tests.agent.processes import wait_until
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment, run
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.integration
 

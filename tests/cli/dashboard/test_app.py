@@ -20,10 +20,11 @@ from typing import Any
 import pytest
 
 from raftsim.cli.dashboard.keyboard import DOWN_ARROW, ESCAPE, UP_ARROW
-from tests.agent.processes import alive, free_base_ports, raftsim, wait_until
+from tests.agent.processes import alive, free_base_ports, raftsim
 from tests.cli.pseudo_terminal import CTRL_C, CTRL_Z, SHELL, PseudoTerminal
 from tests.cli.terminal import COMMAND, TIMEOUT_S
 from tests.local_cluster import conftest
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 home = conftest.home  # every test gets its own state directory

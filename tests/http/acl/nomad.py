@@ -18,8 +18,8 @@ from tempfile import TemporaryDirectory
 from typing import Any, Protocol
 
 from benchmarks.isolation import isolate
-from tests.agent.processes import wait_until
 from tests.http.acl.server import AclServer
+from tests.polling import wait_until
 
 APART = ("unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
 ADDRESS = "127.0.0.1:4646"

@@ -11,7 +11,8 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from tests.agent.processes import PATIENCE_S, get, running, wait_until
+from tests.agent.processes import PATIENCE_S, get, running
+from tests.polling import wait_until
 
 NOBODY = "11111111-2222-3333-4444-555555555555"
 

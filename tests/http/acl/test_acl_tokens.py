@@ -9,8 +9,8 @@ from urllib.parse import quote
 
 import pytest
 
-from tests.agent.processes import wait_until
 from tests.http.acl.server import NOBODY, AclServer, Answer, acl_server
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

@@ -17,6 +17,7 @@ from tests.http.cases.match import Mismatch, Tag, check, expect
 from tests.http.cases.states import States, World
 from tests.http.cases.streams import check_stream
 from tests.http.cases.wire import Answer, ask, unasked
+from tests.polling import TimedOut, wait_until
 
 EVENTUALLY_S: Final = 30.0
 _PLACE: Final = re.compile(r"<([a-z_]+(?:\.[A-Za-z_]+)*)([+-]\d+)?>")
@@ -53,16 +54,18 @@ class Play:
         case = self._case
         time.sleep(case.rest_s)
         wanted = {key: self._filled(getattr(case, key)) for key in ("has", "text", "like", "json", "part", "stream")}
-        deadline = time.monotonic() + EVENTUALLY_S
-        while True:
-            try:
-                self._check(self._main(), wanted)
-            except Mismatch:
-                if not case.eventually or time.monotonic() > deadline:
-                    raise
-                time.sleep(0.05)
-            else:
-                return
+
+        def matches() -> bool:
+            self._check(self._main(), wanted)
+            return True
+
+        if not case.eventually:
+            matches()
+            return
+        try:
+            wait_until(matches, "the expected response", within_s=EVENTUALLY_S, interval_s=0.05, retry_on=Mismatch)
+        except TimedOut as error:
+            raise Mismatch(str(error)) from error
 
     # requests
 

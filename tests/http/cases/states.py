@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 from collections.abc import Callable
 from pathlib import Path
 from threading import Lock
@@ -11,10 +10,10 @@ from typing import Any, Final
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
-from tests.http.cases.match import Mismatch
+from tests.http.cases.match import Mismatch, expect
 from tests.http.cases.wire import Answer, ask
+from tests.polling import PATIENCE_S, TimedOut, wait_until
 
-PATIENCE_S: Final = 60.0
 DEAD: Final = "n3"
 _POLICIES: Final = {  # rules of the tokens that cases name
     "operator_read": 'operator { policy = "read" }',
@@ -91,6 +90,12 @@ class World:
         headers = {"X-Nomad-Token": token} if token else {}
         return ask(self.address(to), method, target, headers, None if body is None else json.dumps(body).encode())
 
+    def read(self, path: str, *, to: str = "leader") -> Any:
+        """Return the JSON at `path`. Raises Mismatch if the request fails."""
+        answer = self.request(f"GET {path}", to=to)
+        expect(answer.status == 200, f"the status of {path}", answer, 200)
+        return answer.value()
+
     def kill(self, *names: str) -> None:
         for name in names:
             self.cluster.kill(name)
@@ -115,21 +120,16 @@ class World:
         until(whole, "the removed servers are members again")
 
     def _members(self) -> list[dict[str, Any]]:
-        found: list[dict[str, Any]] = self.request("GET /v1/raftsim/members").value()["servers"]
+        found: list[dict[str, Any]] = self.read("/v1/raftsim/members")["servers"]
         return found
 
 
 def until(condition: Callable[[], object], what: str) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while True:
-        try:
-            if condition():
-                return
-        except (OSError, Mismatch, KeyError, StopIteration, TypeError) as error:
-            what = f"{what} ({error!r})" if time.monotonic() > deadline else what
-        if time.monotonic() > deadline:
-            raise Unavailable(f"not within {PATIENCE_S} s: {what}")
-        time.sleep(0.05)
+    """Retry while a server is unreachable or rejects a request. A SchemaError or a missing key fails immediately."""
+    try:
+        wait_until(condition, what, interval_s=0.05, retry_on=(OSError, Mismatch))
+    except TimedOut as error:
+        raise Unavailable(str(error)) from error
 
 
 class States:
@@ -138,13 +138,13 @@ class States:
     def __init__(self, directory: Path, closed_port: int) -> None:
         self._closed_port = closed_port
         self._directory = directory
-        self._built: dict[tuple[str, int], World | Unavailable] = {}
+        self._built: dict[tuple[str, int], World | AssertionError] = {}
         self._locks: dict[tuple[str, int], Lock] = {}
         self._lock = Lock()
         self._clusters: list[LocalCluster] = []
 
     def world(self, name: str, dialect: int) -> World:
-        """The world with this state, built at the first call. Raises Unavailable at every call if that failed."""
+        """The world with this state, built at the first call. If that failed, every call raises its error."""
         key = name, dialect
         with self._lock:
             lock = self._locks.setdefault(key, Lock())
@@ -152,10 +152,10 @@ class States:
             if key not in self._built:
                 try:
                     self._built[key] = _BUILDERS[name](self, dialect)
-                except Unavailable as error:
+                except AssertionError as error:
                     self._built[key] = error
             found = self._built[key]
-        if isinstance(found, Unavailable):
+        if isinstance(found, AssertionError):
             raise found
         return found
 
@@ -193,7 +193,7 @@ def _with_one_dead(states: States, dialect: int) -> World:
     world.kill(DEAD)
 
     def is_noticed() -> bool:
-        answers = [world.request("GET /v1/agent/members", to=who).value() for who in ("leader", "follower")]
+        answers = [world.read("/v1/agent/members", to=who) for who in ("leader", "follower")]
         statuses = [[member["Status"] for member in answer["Members"]].count("alive") for answer in answers]
         return statuses == [2, 2]
 
@@ -206,7 +206,7 @@ def _without_leader(states: States, dialect: int) -> World:
     leader = world.leader().name
     others = [node.name for node in world.cluster.plan.nodes if node.name != leader]
     world.kill(leader, others[1])
-    until(lambda: world.request("GET /v1/status/leader?stale", to="any").value() == "", "the leader is forgotten")
+    until(lambda: world.read("/v1/status/leader?stale", to="any") == "", "the leader is forgotten")
     return world
 
 

@@ -7,6 +7,7 @@ import threading
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from ruamel.yaml import YAML
@@ -17,11 +18,12 @@ from tests.http.cases.described import undescribed
 from tests.http.cases.match import TAGS, Mismatch
 from tests.http.cases.pending import PENDING
 from tests.http.cases.play import Play
-from tests.http.cases.states import World
-from tests.http.cases.wire import PATIENCE_S
+from tests.http.cases.states import World, until
+from tests.http.cases.wire import PATIENCE_S, SchemaError
 
 BODY = '{"a":1,"b":[true,"x"],"c":{"d":1.5,"e":null}}'
 STREAM = '{}{"Data":"bG9nZ2Vk","FileEvent":"log","File":"log"}{"Da'
+MEMBERS = "/v1/raftsim/members"  # openapi.json describes other keys than BODY's
 LINES = '{}\n{"Events":[{"Key":"k"}]}\n{}\n'
 
 
@@ -34,14 +36,14 @@ class _Stub(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if self.path == "/slow":
             assert _GO.wait(PATIENCE_S)
-        text = {"/slow": BODY, "/go": BODY, "/json": BODY, "/frames": STREAM, "/lines": LINES, "/idle": "{}\n{}\n"}[
-            self.path
-        ]
+        text = {"/frames": STREAM, "/lines": LINES, "/idle": "{}\n{}\n"}.get(self.path, BODY)
         if self.path == "/go":
             _GO.set()
         body = gzip.compress(text.encode()) if "gzip" in self.headers.get("Accept-Encoding", "") else text.encode()
         self.send_response(200)
         self.send_header("X-Kind", "known")
+        if self.path == MEMBERS:
+            self.send_header("Content-Type", "application/json")
         if body != text.encode():
             self.send_header("Content-Encoding", "gzip")
         self.end_headers()
@@ -155,6 +157,19 @@ def test_eventual_expectation_fails_if_it_is_never_met(world: World, monkeypatch
     monkeypatch.setattr("tests.http.cases.play.EVENTUALLY_S", 0.2)
     with pytest.raises(Mismatch):
         Play(make_case("{part: {a: 2}, eventually: true}"), world).run()
+
+
+def test_schema_error_is_not_retried(world: World) -> None:
+    with pytest.raises(SchemaError, match=r"'\.a'"):
+        until(lambda: world.read(MEMBERS, to="any"), "the members")
+    with pytest.raises(SchemaError, match=r"'\.a'"):
+        Play(make_case("{eventually: true}", MEMBERS), world).run()
+
+
+def test_state_waits_for_a_server_but_not_for_a_missing_key() -> None:
+    attempts = Mock(side_effect=[ConnectionRefusedError(), Mismatch("status 500"), KeyError("servers"), True])
+    with pytest.raises(KeyError):
+        until(attempts, "the members")
 
 
 def test_missing_unsolicited_response_fails(world: World, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,6 +1,6 @@
 """Sends one request on a new connection, and returns the response with its exact headers.
 
-A JSON response with a key that openapi.json does not describe is a Mismatch.
+A JSON response with a key that openapi.json does not describe is a SchemaError.
 """
 
 from __future__ import annotations
@@ -15,10 +15,14 @@ from socket import create_connection
 from typing import Any
 
 from tests.http.cases.described import undescribed
-from tests.http.cases.match import Mismatch, expect
+from tests.http.cases.match import Mismatch
 
 PATIENCE_S = 45.0
 UNASKED_S = 2.0
+
+
+class SchemaError(AssertionError):
+    """The response violates openapi.json. Unlike a Mismatch, this is wrong in every state, so nothing retries it."""
 
 
 @dataclass
@@ -56,11 +60,19 @@ def ask(
         raw = _read_for(connection, response, read_s or 0.0) if endless else response.read()
         answer = Answer(response.status, found, _decoded(raw, found), time.monotonic() - began)
         if not endless and found.get("content-type") == "application/json":
-            keys = undescribed(method, target, answer.status, answer.value())
-            expect(not keys, "the keys", keys, "described in openapi.json")
+            _check_schema(method, target, answer)
         return answer
     finally:
         connection.close()
+
+
+def _check_schema(method: str, target: str, answer: Answer) -> None:
+    try:
+        value = answer.value()
+    except Mismatch as error:
+        raise SchemaError(f"{method} {target}: {error}") from None
+    if keys := undescribed(method, target, answer.status, value):
+        raise SchemaError(f"{method} {target}: openapi.json doesn't describe {keys}")
 
 
 def unasked(address: str) -> Answer:

@@ -43,7 +43,7 @@ from raftsim.server.storage import file_system
 from tests.http.contract import REFUSED, TEXT, UNKNOWN, Case, check, names
 from tests.http.fakes import PATIENCE_S, Client, FakeAgent, FakeNode, Reply, ok, refused, unknown
 from tests.http.test_responder import REGIONS, rest
-from tests.network.helpers import eventually
+from tests.polling import eventually
 from tests.server.storage.craft import archive, members, meta
 
 PATH = "/v1/operator/snapshot"

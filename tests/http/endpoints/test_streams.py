@@ -19,7 +19,7 @@ from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.base import Change, run_to_completion
 from tests.http.contract import REFUSED, TEXT, Case, check, names
 from tests.http.fakes import ADDRESSES, NOW_NS, Client, FakeAgent, Reply, member_of, status_of
-from tests.network.helpers import eventually
+from tests.polling import eventually
 
 MONITOR, EVENTS = "GET /v1/agent/monitor", "GET /v1/event/stream"
 ATOI = "Unable to parse index: strconv.Atoi: parsing "

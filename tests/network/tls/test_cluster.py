@@ -18,8 +18,9 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.pem_files import import_certificates
 from raftsim.network.wire.refusal import encode_refusal
-from tests.agent.processes import PATIENCE_S, free_base_ports, raftsim, running, wait_until
+from tests.agent.processes import PATIENCE_S, free_base_ports, raftsim, running
 from tests.network.tls.test_https import PLAIN
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
 

@@ -19,8 +19,9 @@ from raftsim.network.tls.connections import TlsLayer
 from raftsim.network.tls.contexts import accepting, client_context
 from raftsim.network.tls.handshake_errors import CLOSED_IN_HANDSHAKE, TLS_REQUIRED
 from raftsim.network.wire.foreign_protocols import HTTP_PORT
-from tests.network.helpers import BOUND_S, eventually
+from tests.network.helpers import BOUND_S
 from tests.network.tls.pki import Pki
+from tests.polling import eventually
 
 Run = Callable[[Coroutine[Any, Any, None]], None]
 BIG = bytes(range(256)) * 20_000  # larger than all buffers on the way

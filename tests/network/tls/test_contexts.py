@@ -21,8 +21,9 @@ from raftsim.network.tls import TlsError
 from raftsim.network.tls.contexts import accepting, client_context, dialing
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.tls.settings import TlsSettings
-from tests.agent.processes import Running, raftsim, running, wait_until
+from tests.agent.processes import Running, raftsim, running
 from tests.network.tls.pki import Pki
+from tests.polling import wait_until
 
 STARTED = "==> raftsim agent started! Log data will stream in below:"
 

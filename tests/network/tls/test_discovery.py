@@ -18,10 +18,11 @@ from raftsim.server.discovery import Discovery
 from raftsim.server.discovery_view import Decision, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.regions import RegionServer
-from tests.network.helpers import discovering, eventually, info_of, vote
+from tests.network.helpers import discovering, info_of, vote
 from tests.network.peers import Peers
 from tests.network.test_identity_claims import Process
 from tests.network.tls.pki import Pki
+from tests.polling import eventually
 
 
 def dialer_tls(pki: Pki, kind: str = "server") -> TlsPorts:

@@ -24,10 +24,10 @@ from raftsim.network.limits import HttpLimits
 from raftsim.network.tls.contexts import client_context
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.tls.settings import TlsSettings
-from tests.agent.processes import wait_until
 from tests.cli.terminal import run, run_on_terminal
 from tests.http.fakes import FakeAgent, ok
 from tests.network.tls.pki import Pki
+from tests.polling import wait_until
 
 PLAIN = b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"
 Command = Callable[..., tuple[int, str, str]]

@@ -20,9 +20,10 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.raft.messages import TimeoutNow
 from raftsim.server.discovery_view import DiscoveryView
-from tests.network.helpers import eventually, info_of
+from tests.network.helpers import info_of
 from tests.network.peers import Member, Peers, connected, received
 from tests.network.tls.pki import Pki
+from tests.polling import eventually
 
 SERVER = "not server.global.nomad"
 BAD = "rejected the certificate or handshake"

@@ -32,8 +32,9 @@ from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Discovery
 from raftsim.server.discovery_view import DiscoveryView
-from tests.network.helpers import discovering, eventually, info_of, stop_listening, vote
+from tests.network.helpers import discovering, info_of, stop_listening, vote
 from tests.network.peers import Peers, connected, received
+from tests.polling import eventually
 
 KEY = ClusterKey(b"k" * 32)
 OTHER = ClusterKey(b"o" * 32)

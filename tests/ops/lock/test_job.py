@@ -14,7 +14,7 @@ import pytest
 from raftsim.base import system
 from raftsim.ops.lock import job
 from raftsim.ops.lock.job import Job
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 
 
 @pytest.fixture

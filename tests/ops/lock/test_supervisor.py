@@ -18,9 +18,9 @@ from raftsim.api_client.variable_lock import Lock
 from raftsim.base import system
 from raftsim.base.errors import Failure
 from raftsim.ops.lock import locked_command
-from tests.agent.processes import wait_until
 from tests.cli.stub import Stub
 from tests.cli.terminal import TIMEOUT_S, environment
+from tests.polling import wait_until
 
 pytestmark = pytest.mark.integration
 

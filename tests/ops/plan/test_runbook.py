@@ -14,9 +14,9 @@ from raftsim.ops.plan.runbook import NoRunbook, RunbookStep, runbook, runbook_st
 from raftsim.ops.plan.safe_order import safe_order
 from raftsim.products.registry import PRODUCTS
 from raftsim.scenario.language.yaml_output import Document
-from tests.agent.processes import wait_until
 from tests.ops.plan.etcd_cluster import EtcdCluster
 from tests.ops.plan.plans import model, plan
+from tests.polling import wait_until
 
 HOSTILE_ID = "Vault_C.example.com; $(echo 'x') {id}"
 MEMBER_TABLES = {

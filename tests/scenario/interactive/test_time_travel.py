@@ -15,7 +15,7 @@ from raftsim.scenario.interactive import input_log
 from raftsim.scenario.interactive.http_ports import HttpPorts
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.python_scenario import program
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 from tests.scenario.interactive.serving import PATIENCE_S, events, remembered
 
 

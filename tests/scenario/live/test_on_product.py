@@ -27,8 +27,8 @@ from raftsim.scenario.live.premises import settings_on
 from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.server.requests import Command, Query
-from tests.agent.processes import wait_until
 from tests.cli.terminal import run
+from tests.polling import wait_until
 from tests.scenario.live.stub_programs import VERSIONS, cluster_of, programs, scenario_on
 
 __all__ = ["programs"]

@@ -6,7 +6,7 @@ import time
 from threading import Event
 
 from raftsim.ops.plan.live.writer import INTERVAL_S, Writer
-from tests.agent.processes import wait_until
+from tests.polling import wait_until
 
 
 def test_downtime_covers_the_failed_writes():
