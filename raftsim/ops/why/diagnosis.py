@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
@@ -104,14 +104,12 @@ def diagnose(survey: Survey) -> Diagnosis:
     for other in other_cases:
         findings += (finding for finding in _findings(other) if _still_applies(finding, other, case))
     repair = plan_repair((case, *other_cases), findings, survey) if survey.product == RAFTSIM else None
-    if repair:
-        findings = [replace(finding, steps=repair.steps_for(finding)) for finding in findings]
     return Diagnosis(
         case=case,
         other_cases=other_cases,
         observations=observations,
         writable=_writable(case, other_cases),
-        findings=gravest_first(findings),
+        findings=repair.divide_among(findings) if repair else gravest_first(findings),
         repair=repair,
         advice=(*removal_advice(case), *lookup_advice(case), *promotion_advice(case), *membership_advice(case)),
     )

@@ -37,6 +37,14 @@ class Outcome:
     transcript: str
 
 
+def check_findings_divide_the_repair(document) -> None:
+    """Check that a script that follows each finding in turn takes every step once, in the repair's order."""
+    assert all(finding["Steps"] for finding in document["Findings"])
+    listed = [step for finding in document["Findings"] for step in finding["Steps"]]
+    for part in document["Repair"].values():
+        assert [step for step in listed if step in part] == part
+
+
 def follow_advice(site: Site) -> Outcome:
     failures = []
     rounds = 0
@@ -44,7 +52,7 @@ def follow_advice(site: Site) -> Outcome:
     problem = site.settle() if document["Health"] == "healthy" else ""
     while rounds < ROUNDS and (problem or document["Health"] != "healthy"):
         rounds += 1
-        assert all(finding["Steps"] for finding in document["Findings"])
+        check_findings_divide_the_repair(document)
         try:
             for step in (*document["Repair"]["Steps"], *document["Repair"]["Fallbacks"]):
                 site.follow(step)

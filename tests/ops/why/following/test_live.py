@@ -79,6 +79,14 @@ def test_wiped_majority_is_recovered_in_one_step(site: LiveSite) -> None:
     repair(site)
 
 
+def test_each_start_is_only_in_the_finding_about_its_server(site: LiveSite) -> None:
+    site.start()
+    site.node("kill", "n2", "n3")
+    listed = [(finding["Class"], step["Command"]) for finding in site.why()["Findings"] for step in finding["Steps"]]
+    first, second = commands(site)
+    assert listed == [("no-quorum", ""), ("down", first), ("down", second)]
+
+
 def test_dead_server_at_nomad_addr_can_be_removed_as_printed(site: LiveSite) -> None:
     site.start(raft_protocol=3)
     site.node("kill", "n1")
