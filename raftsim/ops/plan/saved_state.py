@@ -11,13 +11,18 @@ from random import Random
 from threading import Lock
 from typing import Any, Final
 
-import cloudpickle
+try:
+    from cloudpickle import Pickler
+except ImportError:  # after `pip install --no-deps`. Then no state can be saved, and each copy replays its steps.
+    from pickle import Pickler
 
 _LOCK_TYPE: Final = type(Lock())
 
 
 def dump_state(state: object) -> bytes | None:
     """Return `state` for `pickle.loads`, or None while it has an unfinished generator, as it does during a snapshot."""
+    if Pickler is pickle.Pickler:
+        return None
     file = BytesIO()
     try:
         _Pickler(file).dump(state)
@@ -26,7 +31,7 @@ def dump_state(state: object) -> bytes | None:
     return file.getvalue()
 
 
-class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+class _Pickler(Pickler):  # type: ignore[misc]
     def reducer_override(self, obj: Any) -> Any:
         kind = type(obj)
         if kind is _LOCK_TYPE:  # A simulation has one thread, so no lock is held between events.

@@ -1,19 +1,20 @@
 """Divides the simulations of a plan among workers.
 
 A seed's stages run in order, each from the previous one's checkpoint. Their further failures are most of the work, and
-run in parallel with the later stages.
+run in parallel with the later stages. That takes temporary files. Without them, one worker does all of a seed's work.
 """
 
 from __future__ import annotations
 
 import pickle
 from collections.abc import Iterator, Sequence
-from concurrent.futures import FIRST_COMPLETED, Executor, Future, wait
+from concurrent.futures import FIRST_COMPLETED, Executor, Future, as_completed, wait
+from contextlib import ExitStack, contextmanager, suppress
 from itertools import islice
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, Final, NamedTuple
 
-from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.ops.plan.rehearsal import StepResult, simulate_stage, try_failures
 from raftsim.ops.plan.simulation import Checkpoint
 
@@ -27,10 +28,44 @@ class CheckedStage(NamedTuple):
     result: StepResult
 
 
+@contextmanager
+def checkpoint_directory() -> Iterator[Path | None]:
+    """Yield a temporary directory, or None if there's nowhere to create one."""
+    with ExitStack() as stack:
+        directory = None
+        with suppress(OSError):
+            directory = Path(stack.enter_context(TemporaryDirectory(prefix="raftsim-plan-")))
+        yield directory
+
+
 def check_stages(
-    text: str, seeds: Sequence[int], pool: Executor, workers: int, directory: Path
+    text: str, seeds: Sequence[int], pool: Executor, workers: int, directory: Path | None
 ) -> Iterator[CheckedStage]:
     """Yield each seed's stages as they finish, up to the first that fails. `text` comes from `Plan.scenario`."""
+    finished: set[tuple[int, int]] = set()
+    if directory:
+        with suppress(OSError):  # For example, the disk is full.
+            for stage in _check_through_files(text, seeds, pool, workers, directory):
+                finished.add((stage.seed, stage.number))
+                yield stage
+            return
+    for future in as_completed([pool.submit(_check_in_memory, text, seed) for seed in seeds]):
+        yield from (stage for stage in future.result() if (stage.seed, stage.number) not in finished)
+
+
+def _check_in_memory(text: str, seed: int) -> list[CheckedStage]:
+    checked: list[CheckedStage] = []
+    start: Checkpoint | None = Checkpoint(text, seed)
+    while start:
+        stage = simulate_stage(start)
+        checked.append(CheckedStage(seed, len(checked), try_failures(stage)))
+        start = stage.end
+    return checked
+
+
+def _check_through_files(
+    text: str, seeds: Sequence[int], pool: Executor, workers: int, directory: Path
+) -> Iterator[CheckedStage]:
     remaining = iter(seeds)
     pending: dict[Future[bool | StepResult], _Job] = {}
 
@@ -80,8 +115,7 @@ class _Job(NamedTuple):
         return try_failures(self._take(_SIMULATED))
 
     def put(self, name: str, value: object) -> None:
-        with failing(OSError, f"can't save a checkpoint in {self.directory}", code=BAD_INPUT):
-            self._file(name).write_bytes(pickle.dumps(value))
+        self._file(name).write_bytes(pickle.dumps(value))
 
     def _take(self, name: str) -> Any:
         data = self._file(name).read_bytes()

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import groupby
-from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from raftsim.base.worker_pool import processes
@@ -14,7 +12,7 @@ from raftsim.ops.plan.downtime import Cause, Downtime, Failover, predict_downtim
 from raftsim.ops.plan.further_failures import ZONE, Failure
 from raftsim.ops.plan.plan import Plan, format_step
 from raftsim.ops.plan.rehearsal import Members, StepResult
-from raftsim.ops.plan.schedule import CheckedStage, check_stages
+from raftsim.ops.plan.schedule import CheckedStage, check_stages, checkpoint_directory
 from raftsim.products.facts import Product
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Step, verb_of
@@ -123,9 +121,9 @@ def simulate(
     checked: list[CheckedStage] = []
     failures = 0
     progress(SimulationProgress(0, total, failures))
-    with TemporaryDirectory(prefix="raftsim-plan-") as directory, processes(workers) as pool:
+    with checkpoint_directory() as directory, processes(workers) as pool:
         for batch in filter(None, (seeds[:1], seeds[1:])):
-            for stage in check_stages(text, batch, pool, workers, Path(directory)):
+            for stage in check_stages(text, batch, pool, workers, directory):
                 checked.append(stage)
                 failures += sum(attempt.failure is not None for attempt in stage.result.attempts)
                 progress(SimulationProgress(len(checked), total, failures))
