@@ -53,6 +53,15 @@ def socket_directory() -> Iterator[Path]:
         yield Path(directory)
 
 
+@pytest.fixture
+def unusual_interpreter(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Put values in `sys.path` that imports ignore, and make new interpreters print at startup."""
+    directory = tmp_path_factory.mktemp("site")
+    (directory / "sitecustomize.py").write_text("import os\nos.write(1, b'Welcome\\n')\nprint('buffered', end='')\n")
+    monkeypatch.setenv("PYTHONPATH", str(directory), prepend=os.pathsep)
+    monkeypatch.setattr(sys, "path", [*sys.path, directory, None, b"bytes"])
+
+
 @pytest.fixture(autouse=True)
 def _default_colors() -> None:
     """Keep `-force-color` in one test from coloring the output of the next."""

@@ -8,14 +8,14 @@ from __future__ import annotations
 import atexit
 import os
 import subprocess
-import sys
 from contextlib import suppress
 from threading import Lock
 from typing import Any, Final
 
 import msgpack
 
-from raftsim.machine.user_errors import CannotReplay
+from raftsim.base.child_interpreter import launching_worker
+from raftsim.machine.user_errors import CannotReplay, describe_error
 
 # Two random seeds would order half of all pairs alike. These disagree on common names, such as "a", "b", and "c".
 _HASH_SEEDS: Final = (8, 38)
@@ -26,14 +26,10 @@ _IN_WORKER: Final = "_RAFTSIM_REPLAY_WORKER"
 
 class _Worker:
     def __init__(self, hash_seed: int, unix_time: int) -> None:
-        environment = {"PYTHONHASHSEED": str(hash_seed), "PYTHONPATH": os.pathsep.join(sys.path), _IN_WORKER: "1"}
-        self._process = subprocess.Popen(
-            [sys.executable, "-P", "-m", "raftsim.agent_sim.replay_worker", str(unix_time)],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL,
-            env=os.environ | environment,
-        )
+        environment = os.environ | {"PYTHONHASHSEED": str(hash_seed), _IN_WORKER: "1"}
+        with launching_worker("raftsim.agent_sim.replay_worker:main", unix_time) as launch:
+            self._process = subprocess.Popen(launch.command, env=environment, **launch.options)
+        self._responses = launch.responses
 
     def send(self, request: bytes) -> None:
         assert self._process.stdin is not None
@@ -41,12 +37,10 @@ class _Worker:
         self._process.stdin.flush()
 
     def receive(self) -> Any:
-        assert self._process.stdout is not None
-        with open(self._process.stdout.fileno(), "rb", buffering=0, closefd=False) as pipe:
-            return msgpack.Unpacker(pipe, max_buffer_size=0, unicode_errors="surrogatepass").unpack()
+        return msgpack.Unpacker(self._responses, max_buffer_size=0, unicode_errors="surrogatepass").unpack()
 
     def close(self) -> None:
-        with suppress(OSError), self._process:
+        with suppress(OSError), self._responses, self._process:
             self._process.kill()
 
 
@@ -58,15 +52,15 @@ class _Workers:
 
     def replay(self, name: str, module: str, history: list[Any]) -> list[Any]:
         """Return each worker's steps. `module` is the import name of the file in `name`, if it has one."""
-        if _IN_WORKER in os.environ or getattr(sys, "frozen", False):
-            raise CannotReplay("this process can't start another interpreter")
+        if _IN_WORKER in os.environ:
+            raise CannotReplay("this process is already a replay")
         with self._lock:
             try:
                 responses = self._exchange(name.rpartition(":")[0], msgpack.packb((name, module, history)))
             except BaseException as error:
                 self.close()  # Otherwise, the next replay could read this one's response.
-                if isinstance(error, OSError | msgpack.OutOfData):
-                    raise CannotReplay(f"the replay process failed or timed out: {error!r}") from None
+                if isinstance(error, Exception):  # A failure of this optional check must not fail the user's run.
+                    raise CannotReplay(f"the replay process failed or timed out: {describe_error(error)}") from None
                 raise
         for response in responses:
             if isinstance(response, str):

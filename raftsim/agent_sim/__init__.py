@@ -14,6 +14,7 @@
 - `traced_events.py`: adapts the events for traces
 - `replay_worker.py`: a separate program that replays a custom state machine for `sim/hash_seed_check.py`
 - `replay_clock.py`: that program's wall clock
+- `replay_effects.py`: keeps that program from repeating side effects
 
 Each agent and each client is a process: an event loop with its own address, clock, and entropy. Pausing or killing a
 process means not running its loop, so a kill runs no cleanup. No raftsim module is patched. An agent gets its simulated

@@ -205,6 +205,13 @@ def die_with_parent() -> bool:
     return not IS_WINDOWS
 
 
+def exec_with_parent(parent: int, command: Sequence[str]) -> None:
+    """Become a program that exits with the thread of `parent` that started this process, even after kill -9."""
+    die_with_parent()
+    if os.getppid() == parent:
+        exec_program(command, os.environ)
+
+
 def _exit_with_parent(parent: int) -> None:
     while os.getppid() == parent:
         time.sleep(_PARENT_POLL_S)

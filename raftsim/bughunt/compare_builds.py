@@ -27,8 +27,13 @@ def check_same_digests(directory: Path) -> None:
             subprocess.run(command, env={**os.environ, **home}, capture_output=True, text=True, check=False)
             for home in ({}, {"RAFTSIM_HOME": empty_home})
         ]
-    compiled, pure = ([json.loads(line)["digest"] for line in run.stdout.splitlines()] for run in runs)
+    compiled, pure = (_digests(run.stdout) for run in runs)
     if compiled != pure:
         shutil.rmtree(directory)
         error = runs[0].stderr.strip().splitlines()[-1:] or ["the trace digests differ"]
         raise Failure(f"deleted the compiled build because it doesn't behave like the Python source: {error[0]}")
+
+
+def _digests(output: str) -> list[str]:
+    """Skip anything that the interpreter printed at startup."""
+    return [json.loads(line[line.index("{") :])["digest"] for line in output.splitlines() if '"digest"' in line]

@@ -8,7 +8,6 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping
@@ -21,6 +20,7 @@ from typing import Any, ClassVar, Final, NamedTuple, TypeVar, cast
 
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
+from raftsim.base.child_interpreter import python_command
 from raftsim.local_cluster.cluster_spec import BACKEND_HOST, ClusterSpec, NodePlan, with_dotted_keys
 from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.local_cluster.errors import ClusterError
@@ -43,11 +43,6 @@ _SNAPSHOT_INTERVAL: Final = "100ms"  # By default, a product may not check its s
 # Other variables could point to proxies, cloud accounts, or real clusters.
 _INHERITED: Final = ("PATH", "HOME", "TMPDIR", "TZ")
 _NO_TELEMETRY: Final = {"CHECKPOINT_DISABLE": "1", "OPTOUT_LICENSE_REPORTING": "true"}
-# Runs a program so that it exits with the thread that started it, even after kill -9.
-_TIED_LAUNCHER: Final = (
-    "import os, sys; from raftsim.base.system import die_with_parent; die_with_parent();"
-    " os.getppid() == int(sys.argv[1]) and os.execv(sys.argv[2], sys.argv[2:])"
-)
 
 
 class Member(NamedTuple):
@@ -263,11 +258,11 @@ class ProductNode(ClusterNode, ABC):
         with self.log_path.open("ab") as log:
             self._log_start = log.tell()
             self._child = subprocess.Popen(
-                [sys.executable, "-P", "-c", _TIED_LAUNCHER, str(os.getpid()), *command],
+                python_command("raftsim.base.system:exec_with_parent", os.getpid(), command),
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                env=_environment() | self.server_environment() | {"PYTHONPATH": os.pathsep.join(sys.path)},
+                env=_environment() | self.server_environment(),
                 start_new_session=True,
             )
         write_atomically(self.directory / "pid", f"{ProcessId.of(self._child.pid)}\n")

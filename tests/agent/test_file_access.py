@@ -18,7 +18,6 @@ ALLOWED = {
     "agent/import_state_machine.py": ({"isfile", "read_bytes", "spec_from_file_location"}, "imports Python code"),
     "agent/main.py": ({"tempfile"}, "creates the temporary data directory for -dev"),
     "agent/output_files.py": ({"exists", "mkdir", "open", "os.replace"}, "writes the log file, which is only output"),
-    "agent/replay_processes.py": ({"open"}, "reads a pipe for the simulator"),
 }
 STORAGE = ("data_dir.py", "identity.py", "inspection.py", "quorum_recovery.py")
 

@@ -107,6 +107,16 @@ def test_web_ui_and_virtual_demo() -> None:
         assert "stopped" in error_of(endless.result())
 
 
+def test_state_machine_is_replayed_in_other_processes() -> None:
+    program = """
+import sys
+sys.path.append(sys.argv[1])
+from tests.replicated.test_simulation import banks, run
+run(banks.SetOrder, [("enter", "a"), ("enter", "b"), ("draw",)], "protocol")
+"""
+    assert "two processes differ" in run(sys.executable, "-c", program, str(Path(__file__).parents[2]), code=1)
+
+
 _TESTS_OF_A_USER = """
 import asyncio
 from urllib.request import urlopen

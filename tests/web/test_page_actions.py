@@ -41,6 +41,13 @@ def search(address: str, name: str, scenario: str = "", mutant: str = "", **head
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("unusual_interpreter")
+def test_search_ignores_output_at_startup(address: str) -> None:
+    response = search(address, "shrink", "name: fails\nsteps:\n  - check: {leader: n9}\n")
+    assert response.status == 200, response.body
+
+
+@pytest.mark.integration
 def test_failed_search_reports_cause(address: str) -> None:
     assert search(address, "shrink", Authorization="").status == 403
     for name, scenario, mutant, why in (

@@ -1,7 +1,7 @@
 """Test records against filters in a child process of a server.
 
-Each line of standard input is a JSON array of an expression, its fields, and records. Each line of standard output is
-either an array of results for the first records, or an error message.
+Each request is a line with a JSON array of an expression, its fields, and records. Each response is a line with either
+an array of results for the first records, or an error message.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import sys
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import Final
+from typing import BinaryIO, Final
 
 from raftsim.http.filters.expressions import Fields, Predicate, Record, parse_filter
 
@@ -29,7 +29,7 @@ _CHECK_INTERVAL_S: Final = 0.1
 _NICENESS: Final = 5
 
 
-def main(server_pid: int, max_cpu_s: float) -> None:
+def main(requests: BinaryIO, responses: BinaryIO, server_pid: int, max_cpu_s: float) -> None:
     """Respond to batches until the server exits."""
     worker = _Worker(server_pid, max_cpu_s)
     if sys.platform != "win32":
@@ -40,10 +40,10 @@ def main(server_pid: int, max_cpu_s: float) -> None:
         signal.signal(signal.SIGVTALRM, signal.SIG_DFL)
         signal.signal(signal.SIGPROF, worker.check_limits)  # `re` runs signal handlers during a search.
         signal.setitimer(signal.ITIMER_PROF, _CHECK_INTERVAL_S, _CHECK_INTERVAL_S)
-    for line in sys.stdin:
+    for line in requests:
         expression, fields, records = json.loads(line)
-        sys.stdout.write(json.dumps(worker.respond(expression, Fields(*fields), records)) + "\n")
-        sys.stdout.flush()
+        responses.write(json.dumps(worker.respond(expression, Fields(*fields), records)).encode() + b"\n")
+        responses.flush()
 
 
 def ran_out_of_time(exit_code: int) -> bool:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-import sys
-from asyncio.subprocess import DEVNULL, PIPE, Process
+from asyncio.subprocess import Process
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, closing, suppress
-from typing import Final, TypeVar, cast
+from typing import Final, NamedTuple, TypeVar, cast
 
+from raftsim.base.child_interpreter import launching_worker
 from raftsim.http.errors import HttpError
 from raftsim.http.filters.request_filter import Batch, FilterSlices, invalid_filter
 from raftsim.http.filters.worker import MAX_CPU_S, ran_out_of_time
@@ -23,10 +23,12 @@ WhenHalfClosed = Callable[[Callable[[], object] | None], None]  # see `ClientCon
 MAX_WORKERS: Final = 4
 # A client that has disconnected looks the same as one that has half-closed its connection and still wants a response.
 MAX_HALF_CLOSED_S: Final = 5.0
-_PROGRAM: Final = (
-    "import sys; sys.path[:] = sys.argv[3:]; from raftsim.http.filters.worker import main; "
-    "main(int(sys.argv[1]), float(sys.argv[2]))"
-)
+
+
+class _Worker(NamedTuple):
+    process: Process
+    responses: asyncio.StreamReader
+    transport: asyncio.ReadTransport
 
 
 class WorkerPool:
@@ -36,7 +38,7 @@ class WorkerPool:
         self._time_slices = time_slices
         self._enabled = enabled
         self._slots = asyncio.Semaphore(MAX_WORKERS)
-        self._idle: list[Process] = []
+        self._idle: list[_Worker] = []
 
     async def run(self, work: FilterSlices[T], when_half_closed: WhenHalfClosed = lambda _: None) -> T:
         """Run `work` in time slices, and send its batches to workers. Raises HttpError."""
@@ -77,19 +79,29 @@ class WorkerPool:
         self._idle.append(worker)
         return results
 
-    async def _take_worker(self) -> Process:
+    async def _take_worker(self) -> _Worker:
         while self._idle:
-            if (worker := self._idle.pop()).returncode is None:
+            if (worker := self._idle.pop()).process.returncode is None:
                 return worker
-        if not sys.executable or getattr(sys, "frozen", False):  # A frozen program would start a copy of itself.
-            raise HttpError(500, "can't start a process for the filter: sys.executable isn't a Python interpreter")
-        arguments = map(str, (os.getpid(), MAX_CPU_S, *sys.path))
+            await _kill(worker)
         try:
-            return await asyncio.create_subprocess_exec(
-                sys.executable, "-P", "-c", _PROGRAM, *arguments, stdin=PIPE, stdout=PIPE, stderr=DEVNULL
-            )
+            return await _start_worker()
         except OSError as error:
             raise HttpError(500, f"can't start a process for the filter: {error.strerror}") from None
+
+
+async def _start_worker() -> _Worker:
+    responses = asyncio.StreamReader()
+    with launching_worker("raftsim.http.filters.worker:main", os.getpid(), MAX_CPU_S) as launch:
+        transport, _ = await asyncio.get_running_loop().connect_read_pipe(
+            lambda: asyncio.StreamReaderProtocol(responses), launch.responses
+        )
+        try:
+            process = await asyncio.create_subprocess_exec(*launch.command, **launch.options)
+        except BaseException:
+            transport.close()
+            raise
+    return _Worker(process, responses, transport)
 
 
 @asynccontextmanager
@@ -104,15 +116,14 @@ async def _until_abandoned(when_half_closed: WhenHalfClosed) -> AsyncIterator[No
         when_half_closed(None)
 
 
-async def _exchange(worker: Process, batch: Batch) -> list[bool]:
-    assert worker.stdin is not None
-    assert worker.stdout is not None
+async def _exchange(worker: _Worker, batch: Batch) -> list[bool]:
+    assert worker.process.stdin is not None
     names = [name for name in batch.fields.names if name in batch.expression]
     records = [{name: record[name] for name in names} for record in batch.records]
-    worker.stdin.write(json.dumps([batch.expression, batch.fields, records]).encode() + b"\n")
-    line = await worker.stdout.readline()
+    worker.process.stdin.write(json.dumps([batch.expression, batch.fields, records]).encode() + b"\n")
+    line = await worker.responses.readline()
     if not line.endswith(b"\n"):
-        if not ran_out_of_time(exit_code := await worker.wait()):
+        if not ran_out_of_time(exit_code := await worker.process.wait()):
             raise HttpError(500, f"the filter's process exited with code {exit_code}")
         if records:
             raise invalid_filter(f"the filter needs more than {MAX_CPU_S:g} s of CPU time for one record")
@@ -123,7 +134,8 @@ async def _exchange(worker: Process, batch: Batch) -> list[bool]:
     return response
 
 
-async def _kill(worker: Process) -> None:
+async def _kill(worker: _Worker) -> None:
+    worker.transport.close()
     with suppress(ProcessLookupError):
-        worker.kill()
-    await worker.communicate()
+        worker.process.kill()
+    await worker.process.communicate()

@@ -9,27 +9,20 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
-import sys
 import threading
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from multiprocessing.connection import Connection
-from typing import Final
 
 from raftsim.api_client.client import ApiError
 from raftsim.api_client.variable_lock import Lock
 from raftsim.base import system
+from raftsim.base.child_interpreter import python_command
 from raftsim.base.errors import Failure
 from raftsim.http.go_values import quote
 from raftsim.ops.lock import messages
 from raftsim.ops.lock.job import POLL_S, Job, forwarded_signals
-
-# The command isn't among the supervisor's arguments, so that killing the job by name doesn't also kill the supervisor.
-_SUPERVISOR: Final = (
-    "import sys; sys.path[:] = sys.argv[3:]; from raftsim.ops.lock.supervisor import main; "
-    "main(*map(int, sys.argv[1:3]))"
-)
 
 
 def run_locked(
@@ -120,7 +113,8 @@ def _supervisor() -> Iterator[tuple[Connection, Connection]]:
     with Connection(orders_writer, readable=False) as orders, Connection(reports_reader, writable=False) as reports:
         try:
             process = subprocess.Popen(
-                [sys.executable, "-P", "-c", _SUPERVISOR, *map(str, its_ends), *sys.path],
+                # The job's command isn't an argument, so that killing the job by name doesn't also kill the supervisor.
+                python_command("raftsim.ops.lock.supervisor:main", *its_ends),
                 pass_fds=its_ends,
                 start_new_session=True,
             )

@@ -5,6 +5,7 @@ import os
 import signal
 import socket
 import sys
+from types import SimpleNamespace
 
 import pytest
 import uvloop
@@ -104,9 +105,20 @@ async def test_killed_workers_are_replaced(pool, started):
 
 
 async def test_busy_worker_exits_if_its_parent_is_not_the_server(pool, monkeypatch):
-    monkeypatch.setattr(worker_pool, "_PROGRAM", worker_pool._PROGRAM.replace("sys.argv[1]", str(os.getppid())))
+    monkeypatch.setattr(worker_pool, "os", SimpleNamespace(getpid=os.getppid))
     with pytest.raises(HttpError, match="exited with code 0"):
         await select(pool, ENDLESS, LONG)
+
+
+@pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
+@pytest.mark.usefixtures("unusual_interpreter")
+def test_unusual_interpreter(new_loop):
+    pool = worker_pool.WorkerPool(TimeSlices(), enabled=True)
+    with asyncio.Runner(loop_factory=new_loop) as runner:
+        try:
+            assert runner.run(select(pool, "a", "a", "b")) == ["a"]
+        finally:
+            runner.run(pool.close())
 
 
 async def test_failure_to_start_is_reported(pool, monkeypatch, tmp_path):

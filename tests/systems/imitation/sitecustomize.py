@@ -5,8 +5,8 @@ Only the code in raftsim/ sees the other system. Tests and libraries still see L
 Both systems: `sys.platform`, the names that Python lacks there (by typeshed), and workers that start by `spawn`.
 macOS: no /proc and no prctl; F_FULLFSYNC; 127.0.0.1 as the only loopback address; at most 10,240 open
 files; `ru_maxrss` in bytes.
-Windows: no /proc and /dev, no `pass_fds`, no directory can be opened, no rename over a file, no open file can be
-removed, and text needs an encoding.
+Windows: no /proc and /dev, `handle_list` instead of `pass_fds`, no directory can be opened, no rename over a file, no
+open file can be removed, and text needs an encoding.
 
 Not imitated: kqueue, the event loop of Windows, its line ends and backslashes, file names that ignore case, the numbers
 of signals and errors, the 103 bytes that macOS allows for the path of a Unix socket, and all timing.
@@ -20,6 +20,7 @@ import os
 import sys
 import warnings
 from importlib.machinery import BuiltinImporter, PathFinder
+from types import SimpleNamespace
 
 SYSTEM = os.environ.get("IMITATED_SYSTEM")
 LINUX_ONLY = {
@@ -49,6 +50,10 @@ MOST_FILES = 10_240  # kern.maxfilesperproc of older Macs
 F_FULLFSYNC = 51
 IOCTLS = {0xC0206921: 0x8915, 0xC0206911: 0x8913}  # SIOCGIFADDR and SIOCGIFFLAGS: on macOS, and on Linux
 MISSING = object()
+FIRST_HANDLE = 1000  # Windows handles aren't file descriptors.
+MSVCRT = SimpleNamespace(
+    get_osfhandle=lambda fd: fd + FIRST_HANDLE, open_osfhandle=lambda handle, _: handle - FIRST_HANDLE
+)
 
 
 def package_of(frame):
@@ -214,6 +219,10 @@ def windows_subprocess(subprocess):
         def __init__(self, *arguments, **options):
             if any(options.get(name) not in (None, ()) for name in ("pass_fds", "preexec_fn", "process_group")):
                 raise ValueError("not supported on Windows")
+            if startup := options.pop("startupinfo", None):
+                options["pass_fds"] = [handle - FIRST_HANDLE for handle in startup.lpAttributeList["handle_list"]]
+                if not all(map(os.get_inheritable, options["pass_fds"])):
+                    refuse(errno.EINVAL)
             super().__init__(*arguments, **options)
 
         def send_signal(self, number):
@@ -221,7 +230,7 @@ def windows_subprocess(subprocess):
                 raise ValueError("Unsupported signal: 2")
             super().send_signal(9)
 
-    return {"Popen": Popen}
+    return {"Popen": Popen, "STARTUPINFO": SimpleNamespace}
 
 
 def is_open(path):
@@ -243,6 +252,8 @@ def audit_windows(event, arguments):
 def import_on_windows(name, *arguments, real=builtins.__import__, **options):
     if name in UNIX_MODULES and package_of(sys._getframe(1)) == "raftsim":
         raise ModuleNotFoundError(f"No module named {name!r}", name=name)
+    if name == "msvcrt" and package_of(sys._getframe(1)) == "raftsim":
+        return MSVCRT
     return real(name, *arguments, **options)
 
 
