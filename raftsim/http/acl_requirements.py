@@ -40,7 +40,9 @@ class Requirement:
     """The authorization rules for an endpoint.
 
     `allows` decides whether a token may make the request. If it's None, no token is needed. With `first`, the token is
-    checked before anything else in the request. With `lenient`, an invalid token is treated as no token.
+    checked before anything else in the request. With `lenient`, an invalid token is treated as no token. With
+    `during_outage`, a server without a leader checks the token of a local read against its log. That can miss the last
+    changes before a crash, so it's only for reads that describe the servers.
 
     `malformed` and `expired` are the status code and error message to return for a malformed or expired token.
     """
@@ -48,6 +50,7 @@ class Requirement:
     allows: AccessCheck | None
     first: bool = False
     lenient: bool = False
+    during_outage: bool = False
     malformed: tuple[int, str] = DENIED
     expired: tuple[int, str] = DENIED
 
@@ -143,7 +146,9 @@ OWN_TOKEN: Final = Requirement(by_method(_management, GET=_own_token).allows, ma
 TOKEN_SELF: Final = Requirement(_anyone, malformed=(500, _MALFORMED_JWT), expired=(500, _EXPIRED))
 AGENT: Final = by_method(_agent(WRITE), GET=_agent(READ))
 AGENT_READ: Final = Requirement(_agent(READ))
-AGENT_SELF: Final = Requirement(_agent(READ), malformed=_AGENT_SELF_ERROR)
+AGENT_SELF: Final = Requirement(_agent(READ), during_outage=True, malformed=_AGENT_SELF_ERROR)
+MEMBERS: Final = Requirement(_node_read, during_outage=True)
+RAFT: Final = Requirement(_management, during_outage=True)
 FORCE_LEAVE: Final = Requirement(_agent(WRITE), first=True, malformed=(403, _MALFORMED_JWT), expired=(403, _EXPIRED))
 # A caller without permission can still join, but gets a warning.
 JOIN: Final = Requirement(_anyone, first=True, lenient=True)

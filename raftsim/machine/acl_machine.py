@@ -79,6 +79,17 @@ class WithAcl:
         self._accessors = accessors
         self._sorted_tokens: Views | None = None  # cached, because one change can wake many blocking queries
 
+    def copy(self) -> WithAcl:
+        """Return a copy of the tokens and policies for trying ACL commands. It shares the inner state machine."""
+        copy = WithAcl(self._machine)
+        copy._set_table(self._copy_table(), dict(self._accessors))
+        return copy
+
+    def _copy_table(self) -> Table:
+        # A shallow copy is enough, because records are immutable.
+        table = self._table
+        return replace(table, policies=dict(table.policies), tokens=dict(table.tokens))
+
     def check_command(self, data: bytes) -> int | None:
         if not data.startswith(PREFIX):
             return self._machine.check_command(data)
@@ -127,10 +138,7 @@ class WithAcl:
         return self._machine.query(query)
 
     def snapshot(self) -> Iterator[bytes]:
-        # A shallow copy is enough, because records are immutable.
-        table = self._table
-        copy = replace(table, policies=dict(table.policies), tokens=dict(table.tokens))
-        return chain(acl_records.pack_table(copy), self._machine.snapshot())
+        return chain(acl_records.pack_table(self._copy_table()), self._machine.snapshot())
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
         table, rest = yield from acl_records.unpack_table(state)

@@ -136,7 +136,7 @@ class Node:
         if not self.has_standard_machine:
             machine = boundary = Boundary(machine, on_machine_error, copies_results=copies_results)
         autopilot_machine = WithAutopilot(machine)
-        acl_machine = WithAcl(autopilot_machine)
+        acl_machine = self.acl = WithAcl(autopilot_machine)
         machine = acl_machine
         if listener is not None:
             acl_machine.listen(listener)

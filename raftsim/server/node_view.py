@@ -9,12 +9,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final, Protocol
 
+from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.base import SnapshotCheck
 from raftsim.machine.continuity import WithContinuity
 from raftsim.raft.config import Config, Server
 from raftsim.raft.log import Restored
 from raftsim.raft.output import Committed, ConfigChanged, RoleChanged
 from raftsim.raft.raft import Raft
+from raftsim.server.acl_replay import AclReplay
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.compaction import Compaction
 from raftsim.server.discovery import Discovery, describe_found_servers, describe_unresolved
@@ -106,6 +108,18 @@ class NodeView:
     def members(self) -> list[KnownServer]:
         """Return the cluster members and their health as this server sees them (see `FailureDetector.members`)."""
         return self._node.failure_detector.members(self._node.clock.now())
+
+    def acl_replay(self) -> AclReplay | None:
+        """Return what it takes to check a token against this server's log.
+
+        Return None if there's a leader, which will say what's committed, or if the snapshot hasn't been restored yet.
+        """
+        node = self._node
+        raft, applied = node.raft, node.applied_index
+        if raft.leader is not None or (raft.snapshot is not None and applied < raft.snapshot.index):
+            return None
+        unapplied = raft.log.slice(applied, raft.log.last_index)
+        return AclReplay(node.acl.copy(), applied + node.continuity.offset + 1, unapplied)
 
     def state_as_events(self) -> Iterator[tuple[str, object]]:
         """Return events that reconstruct the current state. Their subjects are objects from raft/, not plain data."""
@@ -202,6 +216,7 @@ class NodeParts(Protocol):
     initial_config: InitialConfig
     latencies: LatencySamples
     continuity: WithContinuity
+    acl: WithAcl
     has_standard_machine: bool
     check_class_snapshot: SnapshotCheck | None
     applied_index: int

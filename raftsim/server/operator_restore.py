@@ -23,7 +23,7 @@ from raftsim.machine.base import CONTINUITY_SINCE, Machine, Slices
 from raftsim.machine.boundary import stop_at
 from raftsim.machine.continuity import MAX_INDEX, prepare_restore_command
 from raftsim.machine.user_errors import MachineError
-from raftsim.raft.log import Entry
+from raftsim.raft.log import RESTORE_STEP, Entry
 from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, Command, Outcome, RestoreStep
 from raftsim.server.result_types import (
     RestoreStepResult,
@@ -201,6 +201,11 @@ def restore_steps(
 def abort_step(restore_id: int) -> RestoreStep:
     """Return the step that discards a restore. It has no effect if that restore has ended or been superseded."""
     return _step(_ABORT, restore_id)
+
+
+def ends_restore(entry: Entry) -> bool:
+    """Return whether `entry` is the last step of a restore, which is the only one that can change the state."""
+    return entry.kind == RESTORE_STEP and isinstance(entry.data, bytes) and entry.data[:1] == bytes([_END])
 
 
 def _retry_until_known(step: Step) -> Generator[Step, Outcome, Outcome]:

@@ -71,7 +71,7 @@ def test_endpoint_permissions_are_documented() -> None:
         trees = [key for key in routes.ROUTES if key.endswith("/") and path.startswith(key)]
         need = routes.ROUTES[path if path in routes.ROUTES else max(trees, key=len)].requirement
         assert permission, path
-        if need.allows is None or need == MANAGEMENT_ONLY:
+        if need.allows in (None, MANAGEMENT_ONLY.allows):
             level = permission.partition(",")[0].removesuffix(" token")
             assert level == ("None" if need.allows is None else "Management"), path
 

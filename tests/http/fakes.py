@@ -116,6 +116,9 @@ class FakeNode(NodeView):
     def commit_index(self) -> int:
         return int(self._agent.state["commit_index"])
 
+    def acl_replay(self) -> None:
+        return None
+
     def has_initial_config(self, name: str) -> bool:  # noqa: ARG002
         return False
 

@@ -70,10 +70,10 @@ class _Agent(SimAgent):
 class SimulatedAclCluster:
     """`leader` and `follower` are names. `ahead_s`: by how much the wall clocks of some servers are wrong."""
 
-    def __init__(self, peer_protocol: int = PEER_PROTOCOL) -> None:
+    def __init__(self, peer_protocol: int = PEER_PROTOCOL, *, seed=1, observers=(), **settings) -> None:
         self.ahead_s: dict[str, float] = {}
-        cluster = {"nodes": 3, "acl": True, "peer_protocol": peer_protocol}
-        self.target = SimTarget(scenario_from_head({"name": "acl", "cluster": cluster}, ""), 1)
+        cluster = {"nodes": 3, "acl": True, "peer_protocol": peer_protocol, **settings}
+        self.target = SimTarget(scenario_from_head({"name": "acl", "cluster": cluster}, ""), seed, observers)
         assert self.target.wait(lambda: self.target.leader() is not None, PATIENCE_S)
         self.leader = self.target.leader() or ""
         self.follower = next(name for name in self.target.names if name != self.leader)

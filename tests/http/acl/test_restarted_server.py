@@ -14,7 +14,7 @@ def test_stale_requests_report_that_the_server_is_behind() -> None:
     for name in world.names:
         world.crash(name)
     world.restart(cluster.leader)
-    for path in ("/v1/var/app?stale", "/v1/operator/snapshot?stale", "/v1/agent/members"):
+    for path in ("/v1/var/app?stale", "/v1/operator/snapshot?stale", "/v1/acl/tokens?stale"):
         reply = cluster.ask("GET", path)
         assert reply.status == 500
         assert "copy its data directory" in reply.text
@@ -78,5 +78,8 @@ def test_survivor_never_checks_tokens_against_its_snapshot(exits: list[str], sta
         getattr(world, how)(cluster.leader)
         world.restart(cluster.leader)
 
-    for path in ("/v1/operator/raft/configuration?stale", "/v1/acl/token/self?stale", "/v1/vars?stale"):
+    for path in ("/v1/acl/token/self?stale", "/v1/vars?stale"):
         assert [cluster.ask("GET", path, token=token["SecretID"]).status for token in (valid, deleted)] == statuses
+    configuration = "/v1/operator/raft/configuration?stale"
+    assert cluster.ask("GET", configuration, token=valid["SecretID"]).status == 200
+    assert cluster.ask("GET", configuration, token=deleted["SecretID"]).status == statuses[1]

@@ -1,0 +1,82 @@
+"""Checks a token against the entries that a server has stored but not applied.
+
+Without a leader, a server can't learn which of those entries are committed, and after a crash they include everything
+since its snapshot. The true state may therefore be the result of any prefix of them. Replaying them on a copy of the
+tokens and policies shows whether that matters for one token.
+
+Invariant: a token is only granted access if no entry deletes it or takes that access away. The entry that gave it
+access may be uncommitted, but the leader that appended that entry had authorized it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import Any, Final
+
+from raftsim.machine.acl_machine import WithAcl
+from raftsim.machine.acl_records import PREFIX
+from raftsim.machine.base import InvalidRequest, Slices
+from raftsim.raft.log import COMMAND, Entry
+from raftsim.server.operator_restore import ends_restore
+
+SCAN_SLICE: Final = 1024  # entries per slice, unless one of them is an ACL command
+
+Allows = Callable[[dict[str, Any]], Slices[bool]]  # decides from the result of an "acl" query (acl_machine.py)
+
+
+class Verdict(Enum):
+    GRANTED = auto()
+    REVOKED = auto()  # The token had access, and an entry may have ended it.
+    UNKNOWN = auto()  # Nothing on this server gives the token access.
+
+
+@dataclass(frozen=True, slots=True)
+class AclReplay:
+    """A copy of the applied tokens and policies, and the entries that follow them. It's used up by one `check`.
+
+    `first_index` is the index that the state machine would get for the first entry.
+    """
+
+    acl: WithAcl
+    first_index: int
+    entries: Sequence[Entry]
+
+    def check(self, secret_digest: str, allows: Allows) -> Slices[Verdict]:
+        """Replay the entries, and follow the access of the token with this secret through them."""
+        query = ("acl", secret_digest)
+        lookup = self.acl.query(query)
+        has_access = yield from allows(lookup)
+        for index, entry in enumerate(self.entries, self.first_index):
+            if index % SCAN_SLICE == 0:
+                yield
+            if not _may_change_acl(entry):
+                continue
+            yield
+            existed, had_access = lookup["token"] is not None, has_access
+            if not self._apply(index, entry):
+                return Verdict.REVOKED if had_access else Verdict.UNKNOWN
+            lookup = self.acl.query(query)
+            has_access = yield from allows(lookup)
+            if had_access and not has_access:
+                return Verdict.REVOKED
+            if existed and lookup["token"] is None:
+                return Verdict.UNKNOWN  # Recreating it with the same secret must not revive it.
+        return Verdict.GRANTED if has_access else Verdict.UNKNOWN
+
+    def _apply(self, index: int, entry: Entry) -> bool:
+        """Apply an entry, and return whether its effect is known."""
+        if entry.kind != COMMAND:
+            return False  # Whether a restore succeeds depends on the whole state machine.
+        assert isinstance(entry.data, bytes)
+        try:
+            self.acl.apply(index, entry.data)
+        except InvalidRequest:  # a command from a later release
+            return False
+        return True
+
+
+def _may_change_acl(entry: Entry) -> bool:
+    is_acl_command = entry.kind == COMMAND and isinstance(entry.data, bytes) and entry.data.startswith(PREFIX)
+    return is_acl_command or ends_restore(entry)
