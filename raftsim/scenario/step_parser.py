@@ -28,7 +28,7 @@ class StepParser:
     def __init__(self, scenario: Scenario, target: Target) -> None:
         self._scenario = scenario
         self._is_live = target.events() is None
-        zones = set(scenario.cluster.zone_of.values())
+        zones = [*scenario.cluster.zone_of.values(), *(zone for pair in scenario.network.zones for zone in pair)]
         clients = [group.name for group in scenario.clients]
         self._names = Names(target.names, zones, scenario.cluster, clients)
 

@@ -18,7 +18,7 @@ from raftsim.cli.arguments.scenario_arguments import do_option
 from raftsim.cli.printing import plan_output, plan_rehearsal_output, runbook_output
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import command_line
-from raftsim.cli.printing.tables import show_json
+from raftsim.cli.printing.tables import show_hint, show_json
 from raftsim.cli.printing.terminal import show
 from raftsim.local_cluster.state_dir import state_dir
 from raftsim.ops.plan import example_scenarios
@@ -111,7 +111,7 @@ def plan(
     if out:
         check_writable("out", out)
     reject_input_as_output([scenario], {"out": out, "report": report})
-    loaded = read_plan(scenario, do)
+    loaded = read_plan(scenario, do, partial(show_hint, even_if_piped=True))
     programs = None
     if on:
         from raftsim.cli.commands import plan_rehearsal  # noqa: PLC0415 - only -on needs local clusters

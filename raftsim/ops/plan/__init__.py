@@ -1,6 +1,7 @@
 """`raftsim plan`: checks that a cluster survives one more failure at every point of a maintenance plan.
 
 - `plan.py` defines the plan, `read_plan.py` reads it from a file or from -do, and `expand_steps.py` splits its steps.
+  `input_hints.py` points out likely mistakes in a valid plan.
 - `forecast.py` predicts every possible `cluster_state.py`. It applies the product's verified `operations.py` to the
   `server_choices.py` of each step, in `step_effects.py`, and then the `autopilot_rules.py`.
 - `rehearsal.py` simulates one step with one seed, and tries each of the `further_failures.py` on a copy of the

@@ -10,6 +10,7 @@ from itertools import chain, combinations
 from raftsim.ops.plan.autopilot_rules import AutopilotRules, autopilot_rules
 from raftsim.products.facts import Membership, Product
 from raftsim.scenario.model.scenario_model import ScenarioCluster
+from raftsim.scenario.model.zone_names import zone_called
 
 Timers = frozenset[tuple[str, float]]  # servers, each with the seconds that the plan has waited since its last change
 
@@ -21,6 +22,7 @@ class ClusterState:
     product: Product = field(compare=False)
     autopilot: AutopilotRules = field(compare=False)
     zone_of: Mapping[str, str] = field(compare=False)  # lists every server so far, with "" for no zone
+    product_zones: Mapping[str, str] = field(compare=False, default_factory=dict)
     voters: frozenset[str]
     non_voters: frozenset[str] = frozenset()
     down: frozenset[str] = frozenset()
@@ -50,6 +52,9 @@ class ClusterState:
     def tolerance(self) -> int:
         """The number of further voter failures that leave a quorum. It's negative if quorum is already lost."""
         return fault_tolerance(self.voters, self.voters_up, self.slow)
+
+    def zone_called(self, name: str) -> str:
+        return zone_called(name, list(self.zone_of.values()), self.product_zones)
 
     def in_order(self, names: Iterable[str]) -> tuple[str, ...]:
         """Return the names in the order of the model, followed by new servers."""
@@ -104,6 +109,7 @@ def initial_state(cluster: ScenarioCluster) -> ClusterState:
         product=cluster.product,
         autopilot=autopilot_rules(cluster),
         zone_of={name: cluster.zone_of.get(name, "") for name in cluster.names},
+        product_zones=cluster.product_zones,
         voters=frozenset(cluster.names).difference(cluster.non_voters),
         non_voters=frozenset(cluster.non_voters),
         down=frozenset(cluster.down),

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import shlex
+from collections.abc import Callable
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.ops.plan.expand_steps import expand_steps
+from raftsim.ops.plan.input_hints import ignored_keys, new_zones
 from raftsim.ops.plan.plan import HEAD, Plan, head_of, plan_of
 from raftsim.ops.plan.unknowns import unknown_membership
 from raftsim.products.registry import keys_of_twin
@@ -18,14 +20,17 @@ from raftsim.scenario.library import find
 from raftsim.scenario.load_by_name import bad_input
 
 
-def read_plan(file: str, do: str) -> Plan:
-    """Return the expanded plan for a file and the value of -do. Raises Failure with all errors."""
+def read_plan(file: str, do: str, on_hint: Callable[[str], None] = lambda _: None) -> Plan:
+    """Return the expanded plan for a file and the value of -do. Raises Failure with all errors.
+
+    Calls `on_hint` for anything that's valid, but looks like a mistake.
+    """
     try:
         path, name = find(file)
         if name.endswith(PROGRAM):
             raise Failure(f"{file}: a Python scenario has no steps to check", code=BAD_INPUT)
         text = text_of(str(path))
-        plan = _typed_plan(text, name, do) if do else plan_of(_document(parse(text, name).text))
+        plan = _typed_plan(text, name, do, on_hint) if do else plan_of(_document(parse(text, name).text))
         for step in parse(plan.scenario(plan.steps), name).steps:
             if step.verb in ATTEMPT_VERBS:
                 hint = "Every step in a plan must succeed, so use steps such as 'remove' and 'check'."
@@ -37,15 +42,20 @@ def read_plan(file: str, do: str) -> Plan:
     if not plan.change_positions:
         help = f"Specify the steps with -do:\n    raftsim plan {shlex.quote(file)} -do='stop n2; start n2'"
         raise Failure(f"{file} has no step that changes the cluster", help, code=BAD_INPUT)
+    for zone_hint in new_zones(plan):
+        on_hint(zone_hint)
     return plan
 
 
-def _typed_plan(text: str, name: str, do: str) -> Plan:
+def _typed_plan(text: str, name: str, do: str, on_hint: Callable[[str], None]) -> Plan:
     """Return the plan with the steps from -do. Raises BadScenario or Failure, reporting errors in the file first."""
     cluster = parse(text, name, only=HEAD).cluster
     try:
-        head = Plan(head_of(_document(text)), ())
-        return plan_of(read(scenario_of(do, head.scenario(()), planned=True).text))
+        document = _document(text)
+        for hint in ignored_keys(document):
+            on_hint(hint)
+        head = Plan(head_of(document), ())
+        return plan_of(read(scenario_of(do, head.scenario(()), planned=True).text, planned=True))
     except FieldError as mistake:
         raise BadScenario(name, [mistake.problem]) from None
     except BadScenario as bad:
@@ -63,7 +73,7 @@ def _rejection(bad: BadScenario) -> Failure:
 
 def _document(text: str) -> Document:
     """Return the file's keys, including those that earlier releases of `twin` wrote as comments."""
-    document = read(text)
+    document = read(text, planned=True)
     if isinstance(document, dict) and isinstance(document.get("cluster"), dict):
         document["cluster"] = keys_of_twin(text) | document["cluster"]
     return document if isinstance(document, dict) else {}

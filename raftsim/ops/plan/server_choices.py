@@ -23,7 +23,7 @@ def server_choices(selector: Any, state: ClusterState) -> set[tuple[str, ...]]:
     if isinstance(selector, dict) and len(selector) == 1:
         ((key, value),) = selector.items()
         if key == "zone":
-            return {tuple(name for name, zone in state.zone_of.items() if zone == value)}
+            return {tuple(name for name, zone in state.zone_of.items() if zone == state.zone_called(value))}
         if key == "others":
             return {state.in_order(state.zone_of.keys() - set(group)) for group in server_choices(value, state)}
         if key in SERVER_KEYS:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from itertools import zip_longest
 from typing import Any, Final
 
 from raftsim.ops.plan.cluster_state import ClusterState
@@ -80,8 +81,10 @@ def bind(step: Step, servers: tuple[str, ...], state: ClusterState) -> ClusterSt
 
 def _with_new_servers(join: dict[str, Any], state: ClusterState) -> ClusterState:
     names, zones = (as_list(join.get(key, [])) for key in ("ids", "zones"))
-    new_zones = {name: state.zone_of.get(name, "") for name in names} | dict(zip(names, zones, strict=False))
-    return replace(state, zone_of={**state.zone_of, **new_zones})
+    for name, zone in zip_longest(names, zones):
+        resolved = state.zone_of.get(name, "") if zone is None else state.zone_called(zone)
+        state = replace(state, zone_of={**state.zone_of, name: resolved})
+    return state
 
 
 def _affected(verb: str, group: tuple[str, ...], state: ClusterState) -> tuple[str, ...]:

@@ -14,6 +14,7 @@ from raftsim.products.observed_cluster import Server
 from raftsim.scenario.language.read_cluster import UNKNOWN, VERSION
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER
 from raftsim.scenario.language.yaml_output import duration, flow
+from raftsim.scenario.model.zone_names import zone_called
 from raftsim.trace.sentences import printable
 
 
@@ -77,6 +78,8 @@ def _node(server: Server, model: ClusterModel) -> dict[str, Any]:
     node: dict[str, Any] = {"id": model.names[server.id]}
     if server.zone:
         node["zone"] = model.zones[server.zone]
+        if zone_called(server.zone, list(model.zones.values()), {}) != node["zone"]:
+            node["product_zone"] = server.zone
     if is_address(server.address):
         node["address"] = server.address
     if server.name:

@@ -18,6 +18,7 @@ class _Server(TypedDict, total=False):
     raft_id: str
     product_id: str
     product_name: str
+    product_zone: str
     voter: bool | str
     up: bool | str
     sealed: bool

@@ -8,21 +8,21 @@ A step consists of a verb, a value, and optional keys, all written without YAML 
 - `add n6` starts a server and adds it as a non-voter, and `add n6 voter` adds it as a voter. `add n6 n7 zone eu` adds
   two servers to a zone.
 - `stop n1 n2` means `stop: [n1, n2]`.
-- The shorthand in `operator_shorthand.py` expands to multiple steps.
+- The shorthand in `operator_shorthand.py` becomes the same shorthand as in a file.
 - A line that starts with a verb starts a new step. Any other line continues the previous step.
 """
 
 from __future__ import annotations
 
 import shlex
-from typing import Final
+from typing import Any, Final
 
 from raftsim.base.input.registry import reader
 from raftsim.base.quoting import quoted
 from raftsim.scenario.language import INLINE_PREFIX
 from raftsim.scenario.language.inline_syntax import parse_step, split, words_of
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.operator_shorthand import WORDS, Translator, safe_hint, with_patient_promotion
+from raftsim.scenario.language.operator_shorthand import RESTARTS, UNSUPPORTED, WORDS, arguments_of, safe_hint
 from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.read_conditions import KEYS as CONDITION_KEYS
 from raftsim.scenario.language.read_steps import ATTEMPT_VERBS, VERBS
@@ -47,47 +47,49 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
     inline_steps = _split_steps(text)
     if not inline_steps:
         raise BadScenario("-do", [Problem(1, 1, "no steps specified")])
-    cluster = parse(head if head.endswith(_WAIT) else head + _WAIT, "").cluster
-    translator = Translator(cluster.names, cluster.down, cluster.zone_of)
+    parse(head if head.endswith(_WAIT) else head + _WAIT, "")  # An error in the head has no position in `text`.
     lines = []
-    steps = []
     for column, step in inline_steps:
         try:
-            for translated in _expand(step, translator, planned=planned):
-                lines.append(f"  - {flow(parse_step(translated))}\n")
-                steps.append((column, step))
+            lines.append(f"  - {flow(_as_in_file(step, planned=planned))}\n")
         except FieldError as step_error:
             raise BadScenario("-do", [_problem(text, column, step, step_error.problem.text)]) from None
     try:
         return parse(head + "".join(lines), INLINE_PREFIX + shlex.quote(text))
     except BadScenario as error:
         first_line = head.count("\n") + 1
-        step_by_line = {first_line + count: place for count, place in enumerate(steps)}
+        step_by_line = {first_line + count: place for count, place in enumerate(inline_steps)}
         problems = [
             _problem(text, *step_by_line.get(problem.line, (1, "")), problem.text) for problem in error.problems
         ]
         raise BadScenario("-do", problems) from None
 
 
-def _expand(step: str, translator: Translator, *, planned: bool) -> list[str]:
-    """Expand `step` if it is shorthand, or return it unchanged. Raises FieldError if it's invalid."""
+def _as_in_file(step: str, *, planned: bool) -> dict[str, Any]:
+    """Return the mapping that a file would have for `step`. Raises FieldError if it's invalid."""
     step = _without_synonym(step)
-    words = words_of(step)
-    verb = words[0] if words else ""
+    verb, *values = words_of(step) or [""]
     if planned and verb not in {"add", *WORDS, *VERBS}:
         raise FieldError(Problem(1, 1, f"unknown step {quoted(verb)}{safe_hint(verb, VERBS)}"))
-    if not words:
-        return [step]
-    if verb in VERBS and not planned:
-        translator.track(words)
-        return [step]  # `restart` stops a running server only in plans.
-    if verb in WORDS and _has_multiple_steps(step):
+    if verb in VERBS or verb not in WORDS:
+        return parse_step(step)
+    if _has_multiple_steps(step):
         raise FieldError(Problem(1, 1, ""))
+    if verb in UNSUPPORTED or verb in RESTARTS:
+        return {verb: _servers(values)}
     try:
-        steps = translator.steps(words, VERBS[verb].keys if verb in VERBS else ()) or [step]
+        _, arguments = arguments_of([verb, *values])
     except ValueError as error:
         raise FieldError(Problem(1, 1, str(error))) from None
-    return steps if planned else with_patient_promotion(verb, steps)
+    if verb == "wait":
+        return parse_step(f"run {arguments['TIME']}")
+    zone = {"zone": arguments["ZONE"]} if "ZONE" in arguments else {}
+    return {verb: _servers([arguments["OLD"]]), "with": arguments["NEW"], **zone}
+
+
+def _servers(words: list[str]) -> Any:
+    """Parse selectors as a regular step would. `resume` has no options that a word could be taken for."""
+    return parse_step(" ".join(["resume", *words]))["resume"] if words else ""
 
 
 def _without_synonym(step: str) -> str:

@@ -1,9 +1,8 @@
-"""Expand operator shorthand in inline steps, such as `upgrade n2`, into scenario steps."""
+"""Expand operator shorthand, such as `upgrade n2`, into scenario steps."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from itertools import takewhile
 from typing import Final
 
 from raftsim.scenario.language.schema import BOOLEAN, NAME, SELECTOR, TEXT, Schema, object_with, one_or_list
@@ -20,120 +19,126 @@ UNSUPPORTED: Final = {
     "drain": "'drain' moves work off client nodes and doesn't affect the servers, so you can omit it",
 }
 WORDS: Final = frozenset({*(form.split()[0] for form in STEPS), *UNSUPPORTED})
-# The schemas of the shorthand that scenario files accept. In a file, `restart` is a regular step.
+# The schemas of the shorthand that scenario files accept. `restart` is a regular step, except in a plan.
 FILE_SHORTHAND: Final[Mapping[str, Schema]] = {
     **{word: object_with({word: SELECTOR}, required=(word,)) for word in RESTARTS if word != "restart"},
     "add": object_with({"add": one_or_list(NAME), "zone": TEXT, "voter": BOOLEAN}, required=("add",)),
     "replace": object_with({"replace": NAME, "with": NAME, "zone": TEXT}, required=("replace", "with")),
 }
+PLAN_SHORTHAND: Final = ("restart", "leave")  # in a plan, their meaning depends on whether the server is down
+_UNNAMED: Final = "?"  # stands for servers that a step took down without naming them
 _STOPS: Final = frozenset({"stop", "crash", "wipe", "leave", "disk"})
-_STARTS: Final = frozenset({"start", "restart"})
+_STARTS: Final = frozenset({"start", "restart", "readdress"})
 _DESTRUCTIVE: Final = frozenset(  # verbs that discard data or remove members
     {"wipe", "crash", "remove", "leave", "replace", "change", "demote", "disk", "peers_json", "readdress"}
 )
 
 
-class Translator:
-    """Expands a plan's steps in order, tracking which servers are down whenever the steps identify them by name.
-
-    `down` lists the servers that start out down, and `zone_of` maps each server to its zone.
-    """
-
-    def __init__(self, names: Collection[str], down: Collection[str], zone_of: Mapping[str, str]) -> None:
-        self._names = set(names)
-        self._down = set(down)
-        self._zone_of = zone_of
-        self._unknown_servers_down = False  # whether an earlier step took servers down without naming them
-
-    def steps(self, words: Sequence[str], keys: Collection[str]) -> list[str] | None:
-        """Return the steps that `words` expand to, or None if they already form a regular step.
-
-        `keys` lists the optional keys that the verb accepts. A step that uses any of them has the same meaning as in a
-        scenario file. Raises ValueError for invalid shorthand.
-        """
-        steps = self._expand(words) if set(keys).isdisjoint(words) else None
-        for step in [" ".join(words)] if steps is None else steps:
-            self.track(step.split())
-        return steps
-
-    def _expand(self, words: Sequence[str]) -> list[str] | None:
-        verb, *values = words
-        if verb in UNSUPPORTED:
-            raise ValueError(UNSUPPORTED[verb])
-        if verb in RESTARTS:
-            return self._restarts(verb, values)
-        if verb == "leave" and values and self._down.issuperset(values):
-            return [f"remove {' '.join(values)}"]
-        if verb not in WORDS:
-            return None
-        if verb == "replace" and len(values) == 3 and (zone := self._zone_of.get(values[0])):
-            values += ["zone", zone]
-        forms = [form for form in STEPS if form.split()[0] == verb]
-        for form in forms:
-            expected = form.split()[1:]
-            if len(expected) != len(values):
-                continue
+def arguments_of(words: Sequence[str]) -> tuple[str, dict[str, str]]:
+    """Return the key of `STEPS` that `words` match, and its placeholders' values. Raises ValueError if none does."""
+    verb, *values = words
+    forms = [form for form in STEPS if form.split()[0] == verb]
+    for form in forms:
+        expected = form.split()[1:]
+        if len(expected) == len(values):
             arguments = dict(zip(expected, values, strict=True))
             if all(word.isupper() or word == value for word, value in arguments.items()):
-                return self._substitute(STEPS[form], arguments)
-        raise ValueError(f"expected '{forms[0]}'")
+                return form, arguments
+    raise ValueError(f"expected '{forms[0]}'")
 
-    def _substitute(self, steps: Sequence[str], arguments: Mapping[str, str]) -> list[str]:
-        filled = [" ".join(arguments.get(word, word) for word in step.split()) for step in steps]
-        # Remove a dead member first, because some products won't add a new member until it's gone.
-        if filled[-1].startswith("leave ") and arguments["OLD"] in self._down:
-            return [f"remove {arguments['OLD']}", *filled[:-1]]
-        return filled
 
-    def _restarts(self, verb: str, values: Sequence[str]) -> list[str] | None:
-        """Expand a restart into stop and start steps.
+class Translator:
+    """Expands a scenario's shorthand in order, given which servers the earlier steps added, stopped, and started.
 
-        Returns None if `restart` should only start servers that are down. That applies when the selected servers are
-        already down, when a selector is used while any server is down, or when an earlier step took down unnamed
-        servers.
+    `down` lists the servers that start out down, and `zone_of` maps each server to its zone. `planned` is set if the
+    steps are a maintenance plan.
+    """
+
+    def __init__(
+        self, names: Collection[str], down: Collection[str], zone_of: Mapping[str, str], *, planned: bool
+    ) -> None:
+        self.planned = planned
+        self._names = set(names)
+        self._down = set(down)  # servers, and bound names whose servers depend on the run
+        self._zone_of = dict(zone_of)
+        self._bound: dict[str, set[str]] = {}
+
+    def restart(self, verb: str, servers: Sequence[str]) -> list[str]:
+        """Return the steps that restart servers one at a time.
+
+        If all of them may be down, `restart` stays a regular step, which starts those that are.
         """
-        if not values:
-            raise ValueError(f"'{verb}' requires a server name")
-        are_names = self._names.issuperset(values)
-        already_down = self._down.issuperset(values) if are_names else bool(self._down)
-        if verb == "restart" and (self._unknown_servers_down or already_down):
-            return None
-        stop, start = (step.split()[0] for step in STEPS[f"{verb} SERVER"])
-        if are_names:
-            steps = []
-            for name in values:
-                if name not in self._down:
-                    steps.append(f"{stop} {name}")
-                steps.append(f"{start} {name}")
-            return steps
-        if len(values) == 1:  # A selector such as `leader` would match a different server after the stop.
-            return [f"{stop} {values[0]} as restarted", f"{start} restarted"]
-        return [f"{step} {' '.join(values)}" for step in (stop, start)]
+        if verb == "restart" and all(map(self._may_be_down, servers)):
+            return [f"restart {' '.join(servers)}"]
+        return [step for server in servers for step in self._restart_one(verb, server)]
 
-    def track(self, words: Sequence[str]) -> None:
-        """Record which servers a step adds, stops, or starts."""
-        verb, *values = words
-        if verb == "add":
-            self._names.update(takewhile(lambda value: value not in ("zone", "voter"), values))
-        elif verb in _STOPS and self._names.issuperset(values):
-            self._down.update(values)
-        elif verb in _STOPS and values[-2:] != ["as", "restarted"]:
-            self._unknown_servers_down = True
-        elif _starts_all_servers(verb, values):
+    def leave(self, servers: Sequence[str]) -> list[str]:
+        """Return the steps that take servers out of the cluster. A server that's down can't leave by itself."""
+        if not any(map(self._is_down, servers)):
+            return [f"leave {' '.join(servers)}"]
+        return [f"{'remove' if self._is_down(server) else 'leave'} {server}" for server in servers]
+
+    def replace(self, words: Sequence[str]) -> list[str]:
+        """Expand `replace OLD with NEW`. By default, NEW is in the zone of OLD. Raises ValueError if it's invalid."""
+        old = words[1]
+        zone = self._zone_of.get(old) if len(words) == 4 else None
+        add, promote, leave = self._substitute([*words, "zone", zone] if zone else words)
+        if not self.planned:
+            promote += " retry 100ms"  # until the new server has caught up; plans retry every step
+        # Remove a dead member first, because some products won't add a new member until it's gone.
+        return [*self.leave([old]), add, promote] if self._is_down(old) else [add, promote, leave]
+
+    def track(self, verb: str, selectors: Sequence[str], binding: str) -> None:
+        """Record which servers a step stops or starts. `binding` is the step's `as` key, or "" if it has none."""
+        servers = self._resolve(selectors)
+        if binding in self._down:  # Its earlier servers stay down, and no longer have a name.
+            self._down.add(_UNNAMED)
+        if binding:
+            servers = self._bound[binding] = {binding} if _UNNAMED in servers else servers
+        if verb in _STOPS:
+            self._down |= servers
+        elif _starts_all_servers(verb, selectors):
             self._down.clear()
         elif verb in _STARTS:
-            self._down.difference_update(values)
+            self._down -= servers - {_UNNAMED}
+
+    def track_join(self, name: str, zone: str | None) -> None:
+        self._names.add(name)
+        self._down.discard(name)
+        if zone:
+            self._zone_of[name] = zone
+
+    def _restart_one(self, verb: str, server: str) -> list[str]:
+        if self._is_down(server):
+            return [f"start {server}"]
+        if server in self._names or server.startswith("{zone:"):
+            return self._substitute([verb, server])
+        # A selector such as `leader` would match a different server after the stop.
+        return [f"stop {server} as restarted", "start restarted"]
+
+    def _resolve(self, selectors: Sequence[str]) -> set[str]:
+        groups = ({word} if word in self._names else self._bound.get(word, {_UNNAMED}) for word in selectors)
+        return {server for group in groups for server in group}
+
+    def _is_down(self, selector: str) -> bool:
+        servers = self._resolve([selector])
+        return _UNNAMED not in servers and self._down.issuperset(servers)
+
+    def _may_be_down(self, selector: str) -> bool:
+        servers = self._resolve([selector])
+        if self._names.issuperset(servers | self._down):
+            return not servers.isdisjoint(self._down)
+        return bool(self._down)
+
+    def _substitute(self, words: Sequence[str]) -> list[str]:
+        form, arguments = arguments_of(words)
+        return [" ".join(arguments.get(word, word) for word in step.split()) for step in STEPS[form]]
 
 
-def _starts_all_servers(verb: str, values: list[str]) -> bool:
+def _starts_all_servers(verb: str, values: Sequence[str]) -> bool:
     if verb in ("clear_faults", "calm"):
         return all(value.lower() == "true" for value in values)
-    return verb in _STARTS and values == ["all"]
-
-
-def with_patient_promotion(verb: str, steps: Sequence[str]) -> list[str]:
-    """Make the promotion in an expanded `replace` retry until the new server has caught up. Plans retry every step."""
-    return [f"{step} retry 100ms" if verb == "replace" and step.startswith("promote ") else step for step in steps]
+    return verb in _STARTS and list(values) == ["all"]
 
 
 def safe_hint(word: str, verbs: Collection[str]) -> str:

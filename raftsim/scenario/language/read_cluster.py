@@ -22,6 +22,7 @@ from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_o
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
 from raftsim.scenario.model import selectors
 from raftsim.scenario.model.scenario_model import ScenarioCluster
+from raftsim.scenario.model.zone_names import zone_called
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
 from raftsim.sim.server_identities import Identity
@@ -37,12 +38,12 @@ UNKNOWN: Final = "unknown"  # a value of `membership`, `autopilot`, `up`, and `v
 NEVER_S: Final = 1e9
 MAX_NODES: Final = 9
 VERSION: Final = re.compile(r"v?[0-9]{1,4}\.[0-9]{1,4}\.[0-9][a-zA-Z0-9.+-]{0,32}")  # YAML reads 1.10 as 1.1
-ZONE: Final = re.compile(r"[a-z0-9]{1,16}")
+ZONE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
 ALARM: Final = re.compile(r"[A-Z][A-Z0-9_]{0,31}")
-MAX_PRODUCT_TEXT: Final = 512  # characters in `product_id` and `product_name`
+MAX_PRODUCT_TEXT: Final = 512  # characters in `product_id`, `product_name`, and `product_zone`
 NODE_KEYS: Final = {
     "id": schemas.NAME,
-    **dict.fromkeys(("zone", "address", "raft_id", "product_id", "product_name"), schemas.TEXT),
+    **dict.fromkeys(("zone", "address", "raft_id", "product_id", "product_name", "product_zone"), schemas.TEXT),
     **dict.fromkeys(("voter", "up"), one_of(schemas.BOOLEAN, {"const": UNKNOWN})),
     **dict.fromkeys(("sealed", "slow"), schemas.BOOLEAN),
 }
@@ -82,6 +83,7 @@ class _Node:
     slow: bool = False
     product_id: str = ""
     product_name: str = ""
+    product_zone: str = ""
 
     @property
     def is_voter(self) -> bool:
@@ -154,6 +156,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
         alarms=block.get("alarms", _alarms, ()),
         product_ids={node.name: node.product_id for node in nodes if node.product_id},
         product_names={node.name: node.product_name for node in nodes if node.product_name},
+        product_zones={node.product_zone: node.zone for node in nodes if node.product_zone and node.zone},
         sealed=tuple(node.name for node in nodes if node.sealed),
         slow=tuple(node.name for node in nodes if node.slow),
         assumed_up=tuple(node.name for node in nodes if node.up is None and not node.sealed),
@@ -220,7 +223,7 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
         block = item.block("a server", NODE_KEYS)
         node = _Node(
             name=block.require("id", _server, ""),
-            zone=block.get("zone", _zone, None),
+            zone=block.get("zone", lambda value: _zone(value, nodes), None),
             identity=Identity(block.get("raft_id", _raft_id, ""), block.get("address", _address, "")),
             voter=block.get("voter", _boolean_or_unknown, default=True),
             up=block.get("up", _boolean_or_unknown, default=True),
@@ -228,7 +231,10 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
             slow=block.get("slow", Field.boolean, default=False),
             product_id=block.get("product_id", _product_text, ""),
             product_name=block.get("product_name", _product_text, ""),
+            product_zone=block.get("product_zone", _product_text, ""),
         )
+        if node.product_zone and "zone" not in block:
+            block.entries["product_zone"][1].note("'product_zone' requires 'zone'")
         if node.identity.id and raft_protocol == 2:
             block.entries["raft_id"][1].note(
                 "'raft_id' requires 'raft_protocol: 3', because protocol 2 uses the address as the ID"
@@ -310,8 +316,10 @@ def _server(field: Field) -> str:
     return name
 
 
-def _zone(field: Field) -> str:
+def _zone(field: Field, earlier: Collection[_Node]) -> str:
     zone = field.text()
     if not ZONE.fullmatch(zone):
-        raise field.problem(f"a zone name can only contain a-z and 0-9, got {field.show()}")
-    return zone
+        raise field.problem(
+            f"a zone name can only contain up to 63 letters, digits, '-', '_', and '.', got {field.show()}"
+        )
+    return zone_called(zone, [node.zone for node in earlier if node.zone], {})

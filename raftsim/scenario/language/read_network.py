@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from difflib import get_close_matches
 from typing import Any, Final
@@ -15,20 +14,21 @@ from raftsim.scenario.language.read_cluster import ZONE
 from raftsim.scenario.language.schema import DISTRIBUTIONS, Schema, object_with
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Block, Field
 from raftsim.scenario.model.scenario_model import Network
+from raftsim.scenario.model.zone_names import zone_called
 from raftsim.server.faults.delays import Delay, Exponential, LongTail, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
 
 # Similarity threshold for typos. A pair with an unknown zone is reported as a typo if it resembles a known pair that
 # has no model.
 _TYPO_SIMILARITY: Final = 0.75
-_PAIR: Final = re.compile(f"{ZONE.pattern}-{ZONE.pattern}")
+_MAX_PAIR_CHARS: Final = 128
 
 
-def network(field: Field, zones: Collection[str]) -> Network:
+def network(field: Field, zones: Collection[str], product_zones: Mapping[str, str]) -> Network:
     """Parse the `network` section. `zones` lists the zones that contain servers."""
     block = field.block("'network'", NETWORK_KEYS)
     model = replace(NetworkModel(), **changes(block))
-    matrix = block.get("zones", lambda value: _matrix(value, zones, model), {})
+    matrix = block.get("zones", lambda value: _matrix(value, zones, product_zones, model), {})
     return Network(model, tuple(block.entries), matrix)
 
 
@@ -38,7 +38,9 @@ def changes(block: Block) -> dict[str, Any]:
     return {name: value for name, value in values.items() if value is not None}
 
 
-def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[tuple[str, str], NetworkModel]:
+def _matrix(
+    field: Field, zones: Collection[str], product_zones: Mapping[str, str], model: NetworkModel
+) -> dict[tuple[str, str], NetworkModel]:
     """Parse the link models for pairs of zones. `eu-us` applies in both directions unless `us-eu` is also specified."""
     known = [f"{src}-{dst}" for src in sorted(zones) for dst in sorted(zones)]
     if not known:
@@ -48,14 +50,14 @@ def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[t
     if not field.is_mapping:
         raise field.problem(f"'zones' must be a mapping such as {{{known[0]}: {{delay: 45ms}}}}, got {field.show()}")
     entries = field.block("'zones'", {Field(key, field.problems).word for key, _ in field.node.value}).entries
-    planned = _with_future_zones(entries, set(zones))
-    unconfigured = [
-        f"{a}-{b}" for a in zones for b in zones if a != b and not {f"{a}-{b}", f"{b}-{a}"} & entries.keys()
-    ]
+    ends = {pair: _ends(pair, zones, product_zones) for pair in entries}
+    planned = _with_future_zones(ends.values(), set(zones))
+    configured = set(ends.values())
+    unconfigured = [f"{a}-{b}" for a in zones for b in zones if a != b and not {(a, b), (b, a)} & configured]
     models = {}
     for pair, (key, value) in entries.items():
-        src, _, dst = pair.partition("-")
-        is_typo = not {src, dst} <= set(zones) and get_close_matches(pair, unconfigured, 1, _TYPO_SIMILARITY)
+        src, dst = ends[pair]
+        is_typo = not {src, dst} <= set(zones) and get_close_matches(f"{src}-{dst}", unconfigured, 1, _TYPO_SIMILARITY)
         if planned.issuperset((src, dst)) and not is_typo:
             models[src, dst] = replace(model, **changes(value.block(quoted(pair), LINK)))
         else:
@@ -63,9 +65,19 @@ def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[t
     return models
 
 
-def _with_future_zones(pairs: Iterable[str], zones: set[str]) -> set[str]:
+def _ends(pair: str, zones: Collection[str], product_zones: Mapping[str, str]) -> tuple[str, str]:
+    """Split a pair at the hyphen that yields the most known zones, because zones can have hyphens too."""
+    splits = [
+        (zone_called(pair[:index], zones, product_zones), zone_called(pair[index + 1 :], zones, product_zones))
+        for index, char in enumerate(pair[:_MAX_PAIR_CHARS])
+        if char == "-"
+    ]
+    return max(splits, key=lambda ends: sum(zone in zones for zone in ends), default=(pair, ""))
+
+
+def _with_future_zones(pairs: Iterable[tuple[str, str]], zones: set[str]) -> set[str]:
     """Return `zones` plus any zones that `pairs` connects them to, because a later step may add servers there."""
-    connected = (set(pair.split("-")) for pair in pairs if _PAIR.fullmatch(pair))
+    connected = (set(pair) for pair in pairs if all(map(ZONE.fullmatch, pair)))
     return zones.union(*(pair for pair in connected if pair & zones))
 
 

@@ -101,7 +101,7 @@ def _join(block: Block, field: Field, names: Names) -> operator_actions.Join:
         if len(set(ids)) < len(ids):
             raise field.problem("'ids' lists the same server more than once")
         servers = ids or names.new_servers(spec.get("count", _count, 1))
-        zones = spec.get("zones", lambda value: tuple(item.text() for item in value.items("'zones'")), ())
+        zones = spec.get("zones", lambda value: tuple(map(names.joined_zone, value.items("'zones'"))), ())
         if zones and len(zones) != len(servers):
             raise field.problem(f"'zones' must list one zone per server (expected {len(servers)}, got {len(zones)})")
         member = spec.get("member", Field.boolean, default=True)

@@ -34,6 +34,7 @@ from raftsim.scenario.language.suggestions import intended
 from raftsim.scenario.language.synonyms import SYNONYMS
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.model.scenario_model import Disks, Network, Scenario, ScenarioCluster
+from raftsim.scenario.model.zone_names import zone_called
 
 FILES: Final = (".yaml", ".yml", ".json", ".py")  # a scenario's name isn't always a file path
 NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
@@ -98,7 +99,9 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
     )
     root.problems.election_s = cluster.settings.election_timeout_min_s
     root.problems.within_s = cluster.default_within_s
-    zones = {*cluster.zone_of.values(), *block.get("steps", _join_zones, ())}
+    zones = dict.fromkeys(cluster.zone_of.values())
+    for zone in block.get("steps", _join_zones, []):
+        zones[zone_called(zone, zones, cluster.product_zones)] = None
     names = Names(cluster.names, zones, cluster)
     require_unless_program = block.require if program is None else block.get
     return Scenario(
@@ -110,7 +113,9 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         paper=block.get("paper", Field.text, ""),
         violates=block.get("violates", Field.text, ""),
         cluster=cluster,
-        network=block.get("network", lambda field: read_network.network(field, zones), Network()),
+        network=block.get(
+            "network", lambda field: read_network.network(field, zones, cluster.product_zones), Network()
+        ),
         disks=block.get("disks", read_disks.disks, Disks()),
         clients=block.get("clients", lambda field: read_clients.clients(field, names), ()),
         clocks=block.get("clock", lambda field: read_clocks.clocks(field, names), ()),
@@ -187,16 +192,16 @@ def _machine(field: Field, file: str) -> NamedMachine:
     return NamedMachine(resolve_from(scenario_directory(file), name))
 
 
-def _join_zones(field: Field) -> set[str]:
+def _join_zones(field: Field) -> list[str]:
     """Return the zones that `join` steps introduce. Errors in those steps are reported later, when they're parsed."""
-    zones: set[str] = set()
+    zones: list[str] = []
     if not field.is_sequence:
         return zones
     for step in field.node.value:
         for join in _values_of(step, "join"):
             zone_lists = _values_of(join, "zones")
             if zone_lists and zone_lists[0].id == "sequence":
-                zones.update(str(zone.value) for zone in zone_lists[0].value)
+                zones.extend(str(zone.value) for zone in zone_lists[0].value)
     return zones
 
 

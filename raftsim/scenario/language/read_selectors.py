@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 
 from raftsim.base.quoting import quoted
 from raftsim.scenario.language.yaml_fields import Field
@@ -11,15 +11,17 @@ from raftsim.scenario.model import selectors
 from raftsim.scenario.model.selectors import Selector
 
 
-def read_selector(field: Field, servers: Collection[str], bound: Collection[str]) -> Selector:
+def read_selector(
+    field: Field, servers: Collection[str], bound: Collection[str], read_zone: Callable[[Field], str]
+) -> Selector:
     """Parse a selector. Raises FieldError if it's invalid.
 
     `servers` holds the server names, and `bound` holds the names that earlier steps bound with `as`.
     """
     if field.is_mapping:
-        return _by_key(field, servers, bound)
+        return _by_key(field, servers, bound, read_zone)
     if field.is_sequence:
-        inner = [read_selector(item, servers, bound) for item in field.items("servers")]
+        inner = [read_selector(item, servers, bound, read_zone) for item in field.items("servers")]
         if not inner:
             raise field.problem("expected at least one server")
         return selectors.union(inner)
@@ -52,11 +54,13 @@ def member_of(name: str, bound: Collection[str]) -> Selector | None:
     return None
 
 
-def _by_key(field: Field, servers: Collection[str], bound: Collection[str]) -> Selector:
+def _by_key(
+    field: Field, servers: Collection[str], bound: Collection[str], read_zone: Callable[[Field], str]
+) -> Selector:
     """Parse a selector of the form `{others: X}` or `{zone: eu}`."""
     block = field.block("a selector", ("others", "zone"))
     if len(block.entries) != 1:
         raise field.problem("expected 'others' or 'zone'")
     if "zone" in block:
-        return selectors.in_zone(block.entries["zone"][1].text())
-    return selectors.others(read_selector(block.entries["others"][1], servers, bound))
+        return selectors.in_zone(read_zone(block.entries["zone"][1]))
+    return selectors.others(read_selector(block.entries["others"][1], servers, bound, read_zone))

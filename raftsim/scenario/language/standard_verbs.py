@@ -1,16 +1,18 @@
 """Rewrite a scenario file's synonyms and shorthand, such as `kill` and `reboot`, as standard steps.
 
 This happens on the YAML nodes, so errors still point at the user's text and other code only sees the standard verbs.
+Inline steps are converted to YAML first, so a word means the same in `-do` as in a file.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from itertools import zip_longest
 from typing import Any
 
 from raftsim.scenario.language.inline_syntax import parse_step
-from raftsim.scenario.language.operator_shorthand import FILE_SHORTHAND, UNSUPPORTED, Translator, with_patient_promotion
+from raftsim.scenario.language.operator_shorthand import FILE_SHORTHAND, PLAN_SHORTHAND, UNSUPPORTED, Translator
 from raftsim.scenario.language.problems import BadScenario, FieldError
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.read_steps import VERBS
@@ -19,17 +21,20 @@ from raftsim.scenario.language.yaml_fields import Block, Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
 
 
-def standardize_verbs(root: Field) -> None:
-    """Rewrite the steps of the scenario at `root` in place. Errors are added to the field's problems."""
+def standardize_verbs(root: Field, *, planned: bool = False) -> None:
+    """Rewrite the steps of the scenario at `root` in place. Errors are added to the field's problems.
+
+    Set `planned` if the steps are a maintenance plan.
+    """
     steps = _child(root, "steps")
     if steps is None:
         return
     has_shorthand = False
     for step in _all_steps(steps):
         _replace_synonym(step)
-        has_shorthand |= _verb(step) in (*FILE_SHORTHAND, *UNSUPPORTED)
+        has_shorthand |= _is_shorthand(step, planned=planned)
     if has_shorthand:
-        _expand_shorthand(steps, _translator(root))
+        _expand_shorthand(steps, _translator(root, planned=planned))
 
 
 def _child(field: Field, name: str) -> Field | None:
@@ -54,6 +59,14 @@ def _verb(step: Field) -> str:
     return min(verbs, key=lambda verb: verb == "wait", default="")
 
 
+def _is_shorthand(step: Field, *, planned: bool) -> bool:
+    """Return whether a step needs expanding. A regular step that has options never does."""
+    verb = _verb(step)
+    if verb in PLAN_SHORTHAND:
+        return planned and len(step.node.value) == 1
+    return verb in FILE_SHORTHAND or verb in UNSUPPORTED
+
+
 def _replace_synonym(step: Field) -> None:
     verb = _verb(step)
     for key, value in step.node.value:
@@ -62,15 +75,17 @@ def _replace_synonym(step: Field) -> None:
             key.value = "until" if waits_for_condition else SYNONYMS[verb]
 
 
-def _translator(root: Field) -> Translator:
-    """Return a translator that knows the scenario's servers, unless they depend on `vary` or contain an error."""
+def _translator(root: Field, *, planned: bool) -> Translator:
+    """Return a translator that knows the scenario's servers, unless they contain an error."""
     section = _child(root, "cluster")
+    nodes = _child(section, "nodes") if section else None
     try:
-        head = {"name": "head"} if section is None else {"name": "head", "cluster": _plain(section)}
-        cluster = scenario_from_head(head, "").cluster
+        # The section's other keys may depend on `vary`. Protocol 3 accepts every key of a server.
+        settings = {"raft_protocol": 3, "nodes": _plain(nodes)} if nodes else {}
+        cluster = scenario_from_head({"name": "head", "cluster": settings}, "").cluster
     except (BadScenario, FieldError):
-        return Translator((), (), {})
-    return Translator(cluster.names, cluster.down, cluster.zone_of)
+        return Translator((), (), {}, planned=planned)
+    return Translator(cluster.names, cluster.down, cluster.zone_of, planned=planned)
 
 
 def _plain(field: Field) -> Any:
@@ -82,52 +97,70 @@ def _expand_shorthand(steps: Field, translator: Translator) -> None:
         return
     nodes = []
     for step in steps.one_or_more():
-        verb = _verb(step)
-        if verb in FILE_SHORTHAND or verb in UNSUPPORTED:
+        if _is_shorthand(step, planned=translator.planned):
             try:
-                nodes += _expansion(step, verb, translator)
+                for node in _expansion(step, translator):
+                    nodes.append(node)
+                    _track(Field(node, step.problems), translator)
             except FieldError as error:
                 step.problems.append(error.problem)
             continue
         nodes.append(step.node)
         if inner := _child(step, "steps"):
             _expand_shorthand(inner, translator)
-        elif value := _child(step, verb):
-            translator.track([verb, *_servers(value)])
+        else:
+            _track(step, translator)
     steps.node.value = nodes
 
 
-def _servers(value: Field) -> list[str]:
-    return [item.render() if item.is_mapping else item.word for item in value.one_or_more()]
+def _track(step: Field, translator: Translator) -> None:
+    verb = _verb(step)
+    value = _child(step, verb)
+    if value is None or _child(value, "client"):
+        return
+    if verb == "join":
+        names, zones = (_words(field) if (field := _child(value, key)) else [] for key in ("ids", "zones"))
+        for name, zone in zip_longest(names, zones[: len(names)]):
+            translator.track_join(name, zone)
+    binding = _child(step, "as")
+    translator.track(verb, _words(value), binding.word if binding else "")
 
 
-def _expansion(step: Field, verb: str, translator: Translator) -> list[Any]:
-    """Return the nodes of the standard steps for a shorthand step. Raises FieldError if it's invalid."""
+def _words(value: Field) -> list[str]:
+    return [item.word if item.node.id == "scalar" else item.render() for item in value.one_or_more()]
+
+
+def _expansion(step: Field, translator: Translator) -> Iterator[Any]:
+    """Yield the nodes of the standard steps for a shorthand step. Raises FieldError if it's invalid."""
+    verb = _verb(step)
     if verb in UNSUPPORTED:
         raise step.problem(UNSUPPORTED[verb])
-    block = step.block(repr(verb), FILE_SHORTHAND[verb]["properties"])
-    lines = []
+    block = step.block(repr(verb), FILE_SHORTHAND[verb]["properties"] if verb in FILE_SHORTHAND else (verb,))
     try:
-        for words in _inline_forms(block, verb):
-            lines += translator.steps(words, ()) or [" ".join(words)]
-        return [_node_at(parse_step(line), step.node.start_mark) for line in with_patient_promotion(verb, lines)]
+        for line in _inline_steps(block, verb, translator):
+            yield _node_at(parse_step(line), step.node.start_mark)
     except (ValueError, FieldError) as error:
         raise step.problem(str(error)) from None
 
 
-def _inline_forms(block: Block, verb: str) -> list[list[str]]:
-    """Return the words that express the same step in `-do`."""
-    servers = [server for server in _servers(block.entries[verb][1]) if server]
+def _inline_steps(block: Block, verb: str, translator: Translator) -> Iterator[str]:
+    """Yield the standard steps in inline syntax."""
+    servers = [server for server in _words(block.entries[verb][1]) if server]
     if not servers:
         raise ValueError(f"{verb!r} requires a server name")
     zone = ["zone", block.entries["zone"][1].word] if "zone" in block else []
     if verb == "add":
-        return [[verb, *servers, *zone, *(["voter"] if block.get("voter", Field.boolean, default=False) else [])]]
-    if verb == "replace":
+        yield " ".join(
+            [verb, *servers, *zone, *(["voter"] if block.get("voter", Field.boolean, default=False) else [])]
+        )
+    elif verb == "replace":
         if "with" not in block:
             raise ValueError("'replace' requires 'with' to name the new server")
-        return [[verb, *servers, "with", block.entries["with"][1].word, *zone]]
-    return [[verb, server] for server in servers]  # one server at a time
+        yield from translator.replace([verb, *servers, "with", block.entries["with"][1].word, *zone])
+    elif verb == "leave":
+        yield from translator.leave(servers)
+    else:
+        yield from translator.restart(verb, servers)
 
 
 def _node_at(step: dict[str, Any], mark: Any) -> Any:

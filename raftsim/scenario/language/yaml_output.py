@@ -31,17 +31,18 @@ _FIXED: Final = (1e-9, 1e16)  # numbers in this range are written without an exp
 _UNITS: Final = tuple(sorted(SECONDS.items(), key=lambda unit: unit[1]))
 
 
-def read(text: str) -> Any:
+def read(text: str, *, planned: bool = False) -> Any:
     """Parse a whole scenario or a single YAML value into plain data. Raises FieldError if it's invalid.
 
-    A scenario's steps use the standard verbs, even if the text uses synonyms or shorthand.
+    A scenario's steps use the standard verbs, even if the text uses synonyms or shorthand. Set `planned` if the steps
+    are a maintenance plan.
     """
     root = compose(text)
     if root is None:
         return None
     document = Field(root, Notes())
     if document.is_mapping and any(key.value == "name" for key, _ in root.value):
-        standardize_verbs(document)
+        standardize_verbs(document, planned=planned)
     return document.plain()
 
 

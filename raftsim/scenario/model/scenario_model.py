@@ -103,6 +103,7 @@ class ScenarioCluster:
     alarms: tuple[str, ...] = ()  # active alarms, such as NOSPACE, which make the real cluster reject writes
     product_ids: Mapping[str, str] = field(default_factory=dict)  # only those specified in the file
     product_names: Mapping[str, str] = field(default_factory=dict)  # only those specified in the file
+    product_zones: Mapping[str, str] = field(default_factory=dict)  # zones by their names in the real product
     sealed: tuple[str, ...] = ()  # also in `down`, because a sealed server doesn't take part in Raft
     slow: tuple[str, ...] = ()  # servers that add no fault tolerance to a plan
     assumed_up: tuple[str, ...] = ()  # servers with `up: unknown`

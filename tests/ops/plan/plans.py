@@ -53,7 +53,7 @@ def rehearse(planned: Plan, seed: int = 0) -> list[StepResult]:
 
 def typed_plan(head: Document, do: str) -> Plan:
     """Return the plan before its compound steps are expanded."""
-    return plan_of(read(scenario_of(do, Plan(head, ()).scenario(()), planned=True).text))
+    return plan_of(read(scenario_of(do, Plan(head, ()).scenario(()), planned=True).text, planned=True))
 
 
 def model(product: str, count: int = 3, version: str = "", **node_keys: dict[str, Any]) -> Document:

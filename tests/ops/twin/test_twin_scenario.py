@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from raftsim.ops.twin.scenario_names import server_names, zone_names
@@ -36,6 +38,15 @@ def test_known_facts_are_kept_and_defaults_are_reported() -> None:
     zones = parse(scenario_of(read(samples.CONSUL_STATE), "mine", ""), "").cluster
     assert set(zones.zone_of.values()) == {"romea"}
     assert zones.settings.election_timeout_min_s == 5
+
+
+def test_steps_can_use_a_real_zone_that_the_model_shortens() -> None:
+    zones = ["australia-southeast1-a", "australia-southeast1-b", "us-east-1a"]
+    observed = read(samples.NOMAD_TABLE)
+    servers = tuple(replace(server, zone=zone) for server, zone in zip(observed.servers, zones, strict=True))
+    text = scenario_of(replace(observed, servers=servers), "mine", "")
+    scenario = parse(f"{text}  - join: {{count: 3, zones: {zones}}}\n", "")
+    assert scenario.steps[-1].action.zones == tuple(scenario.cluster.zone_of.values())
 
 
 def test_server_names_are_sanitized() -> None:

@@ -94,9 +94,3 @@ def test_errors_report_the_column_of_their_step(typed: str, problem: str) -> Non
     with pytest.raises(BadScenario) as bad:
         scenario_of(typed)
     assert bad.value.lines()[0].startswith(problem)
-
-
-@pytest.mark.parametrize("clear", ["clear_faults", "clear_faults true", "calm"])
-def test_restart_stops_a_server_that_clearing_the_faults_started(clear):
-    steps = scenario_of(f"crash n1; {clear}; restart n1", planned=True).steps
-    assert "stop" in [step.verb for step in steps]
