@@ -40,6 +40,9 @@ _MESSAGES: Final[Mapping[str, Callable[[Outcome], str]]] = {
     requests.TOO_LARGE: lambda outcome: f"the response is too large to send between servers ({outcome.detail} bytes)",
     requests.TOO_OLD: lambda outcome: _too_old(**outcome.detail),
     requests.NOT_CAUGHT_UP: lambda outcome: _not_caught_up(**outcome.detail),
+    requests.MAY_BE_REVOKED: lambda _: (
+        "this server has no leader, and its log has a change that may revoke this token's permission. Use another token"
+    ),
 }
 _CODES: Final = {requests.INVALID: 400, requests.BUSY: 429}
 _TRANSIT_FAILURES: Final = (requests.UNREACHABLE, requests.LINK_LOST, requests.TIMED_OUT)

@@ -48,6 +48,7 @@ INVALID: Final = "invalid"  # detail: what's wrong with the request
 TOO_OLD: Final = "too old"
 # A stale request reached a server whose state is incomplete (catch_up.py). detail: {"empty": whether it has no data}.
 NOT_CAUGHT_UP: Final = "not caught up"
+MAY_BE_REVOKED: Final = "may be revoked"  # an unapplied entry takes away the token's permission (acl_replay.py)
 # A custom state machine's result can't be sent, and the detail says why. A command with this reason is `ok`, because it
 # was applied, but it has no value.
 BAD_RESULT: Final = "bad result"

@@ -16,7 +16,7 @@ from raftsim.server.requests import OK, REFUSED, UNKNOWN
 # The manual's errors with status 500, and the X-Raft-Outcome headers that each may have. The first match applies.
 _ERRORS: Final = (
     (r"No cluster leader|Not ready to serve consistent reads|failed to get conn: ", (REFUSED,)),
-    (r"this server (hasn't caught up|has no data)|.*nothing was changed", (REFUSED,)),
+    (r"this server (hasn't caught up|has no data|has no leader)|.*nothing was changed", (REFUSED,)),
     (r".* was not found in the Raft configuration|need at least one voter", (REFUSED,)),
     (r".*(the outcome is unknown|the target may still take over|rolled back)", (UNKNOWN,)),
     (r"failed to transfer leadership", (REFUSED,)),
@@ -129,8 +129,17 @@ def _check_access(truth: Truth, reply: Reply) -> None:
             truth.fail(ACCESS, reply.call, "was denied, although its token was valid")
     elif _reveals_data(reply):
         call = local_call if reply.path.startswith(_LOCAL) else reply.call
-        if not any(validities(call)):
+        if not (any(validities(call)) or _may_trust_log(truth, reply)):
             truth.fail(ACCESS, reply.call, f"was served without a valid token: {reply}")
+
+
+def _may_trust_log(truth: Truth, reply: Reply) -> bool:
+    """Return whether a server without a leader may have accepted a token whose creation isn't committed."""
+    is_stale_configuration = reply.call.stale and reply.path == "/v1/operator/raft/configuration"
+    if not reply.token or not (is_stale_configuration or reply.path in ("/v1/agent/self", "/v1/agent/members")):
+        return False
+    had_no_leader = any(view.leader is None for view in truth.local_views(reply.call))
+    return had_no_leader and any(run.has_uncommitted(reply.token.encode()) for run in truth.receivers(reply.call))
 
 
 def _reveals_data(reply: Reply) -> bool:

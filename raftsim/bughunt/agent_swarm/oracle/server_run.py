@@ -90,5 +90,14 @@ class ServerRun:
                 return Entry(entry.term, entry.kind, snapshot.config) if isinstance(entry.data, Config) else entry
         return None
 
+    def has_uncommitted(self, data: bytes) -> bool:
+        """Return whether an entry in this server's log contains `data`, and hasn't been committed."""
+        versions = self.ledger.versions
+        return any(
+            isinstance(entry.data, bytes) and data in entry.data
+            for index, entry in self._entries.items()
+            if index >= len(versions) or versions[index].entry != entry
+        )
+
     def _update(self, event: Event, **changes: Any) -> None:
         self.views.append(self.views[-1]._replace(time=event.time, **changes))

@@ -1,6 +1,7 @@
 """Each check reports a bug that's injected into the servers or the client."""
 
 import asyncio
+import json
 from dataclasses import replace
 
 import pytest
@@ -26,7 +27,7 @@ from raftsim.server.membership_requests import MembershipRequests
 from raftsim.server.node_view import NodeView
 from raftsim.server.requests import Outcome, Query, ReadMembership
 from raftsim.trace.events import DELIVER, Event
-from tests.bughunt.agent_swarm.oracle.harness import KEY, SNAPSHOT, running
+from tests.bughunt.agent_swarm.oracle.harness import KEY, SNAPSHOT, TOKEN, running
 
 CONFIGURATION = "/v1/operator/raft/configuration"
 
@@ -260,6 +261,27 @@ def test_a_request_that_is_served_without_a_token(inject):
     with running(acl=True) as cluster:
         inject(authorization, "_check_token", lambda *_: in_one_slice(None))
         cluster.request("GET", CONFIGURATION, token="")
+        cluster.assert_violates(results.ACCESS, "without a valid token")
+
+
+def test_a_server_without_a_leader_may_accept_an_uncommitted_token(inject):
+    with running(3, acl=True) as cluster:
+        world = cluster.world
+        cluster.rebuild()
+        world.run(1)
+        leader = world.leader()
+        for name in set(world.names) - {leader}:
+            world.disk(name).stall()
+        body = json.dumps({"BootstrapSecret": TOKEN}).encode()
+        assert cluster.request("PUT", "/v1/acl/bootstrap", leader, body=body).status != 200
+        for name in world.names:
+            world.crash(name)
+        world.restart(leader)
+        world.run(1)
+        assert cluster.request("GET", f"{CONFIGURATION}?stale", leader).status == 200
+        assert cluster.oracle.check() is None
+        inject(authorization, "_check_token", lambda *_: in_one_slice(None))
+        cluster.request("GET", f"{CONFIGURATION}?stale", leader, token="")
         cluster.assert_violates(results.ACCESS, "without a valid token")
 
 
