@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import platform
 import shlex
 import shutil
 import subprocess
@@ -18,7 +19,12 @@ from typing import Final
 
 from raftsim.base import system
 
-REQUIREMENTS: Final = {"compiled": "mypy[mypyc]>=2.5", "dask": "distributed>=2024.1", "tls": "cryptography>=46"}
+_IS_INTEL_MAC: Final = sys.platform == "darwin" and platform.machine() == "x86_64"
+REQUIREMENTS: Final = {
+    "compiled": "mypy[mypyc]>=2.5",
+    "dask": "distributed>=2024.1",
+    "tls": "cryptography>=46,<49" if _IS_INTEL_MAC else "cryptography>=46",
+}
 _UV_CACHE_DIRECTORIES: Final = ("archive-v", "builds-v", "environments-v")
 
 

@@ -2,20 +2,32 @@
 
 from __future__ import annotations
 
+import runpy
 import sys
 import tomllib
 from pathlib import Path
 
 import pytest
+from packaging.markers import Marker
 
 from raftsim.base import extras
 
 ROOT = Path(__file__).parents[2]
 
 
-def test_the_requirements_match_the_extras() -> None:
+@pytest.mark.parametrize(("system", "machine"), [("linux", "x86_64"), ("darwin", "arm64"), ("darwin", "x86_64")])
+def test_the_requirements_match_the_extras(monkeypatch: pytest.MonkeyPatch, system: str, machine: str) -> None:
     declared = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]
-    assert all(declared[extra] == [requirement] for extra, requirement in extras.REQUIREMENTS.items())
+    with monkeypatch.context() as patches:
+        patches.setattr(sys, "platform", system)
+        patches.setattr("platform.machine", lambda: machine)
+        requirements = runpy.run_path(extras.__file__)["REQUIREMENTS"]
+    environment = {"sys_platform": system, "platform_machine": machine}
+    for extra, requirement in requirements.items():
+        entries = (entry.partition(";") for entry in declared[extra])
+        assert [text for text, _, marker in entries if not marker or Marker(marker).evaluate(environment)] == [
+            requirement
+        ]
 
 
 @pytest.mark.parametrize(
@@ -39,6 +51,7 @@ def test_install_hint_matches_the_environment(
     monkeypatch.setattr(sys, "executable", "/a b/python")
     monkeypatch.setattr(sys, "argv", ["raftsim", "tls", "ca", "create"])
     monkeypatch.setattr("shutil.which", lambda name: name in tools.split())
+    monkeypatch.setitem(extras.REQUIREMENTS, "tls", "cryptography>=46")
     monkeypatch.setattr(extras, "find_spec", lambda name: name in tools.split())
     monkeypatch.setattr(extras, "_source", lambda: "file:///src")
     assert extras.install_hint("tls").splitlines()[1] == f"    {command}"

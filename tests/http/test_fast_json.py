@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Callable
 from typing import Any
 
@@ -14,6 +15,9 @@ from raftsim.http import fast_json
 from raftsim.http.endpoints.variable_json import decode_with_items, variable_response
 from raftsim.http.errors import HttpError
 from raftsim.http.request_response import make_request
+from tests.prerequisites import not_applicable
+
+pytestmark = pytest.mark.skipif(sys.version_info >= (3, 15), reason=not_applicable("orjson has no wheel for 3.15"))
 
 ITEMS = st.dictionaries(st.text(max_size=4), st.text(max_size=6), max_size=3)
 AWKWARD = "".join(map(chr, range(0x100))) + "\u2028\u2029\uffff\U0001f600"
