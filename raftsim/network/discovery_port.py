@@ -194,7 +194,9 @@ class DiscoveryPort:
             async with asyncio.timeout(_REQUEST_TIMEOUT_S):  # a paused server must not hold up the decision
                 await self.query(address)
         except (ProtocolViolation, TlsError) as error:  # the operator needs to fix the address or a configuration
-            self._warnings.warn(address, str(error))
+            # A warning for every retry would use up the rate limit, and hide the other warnings.
+            if self._discovery.rejections.get(address) != str(error):
+                self._warnings.warn(address, str(error))
             self._discovery.rejections[address] = str(error)
             return f"{address}: {error}"
         except OSError as error:

@@ -166,7 +166,6 @@ def test_wrong_port_is_reported_in_both_directions(tmp_path: Path, stack: ExitSt
         assert f"http://{url}" in asked.stderr
     logged = "API is at http://"
     single.wait_for(logged + machines.http[0])
-    waiting.end(signal.SIGTERM)  # it buffers its log until it has joined
     waiting.wait_for(logged + machines.http[1])
 
 

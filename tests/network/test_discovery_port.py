@@ -12,6 +12,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from raftsim.network import discovery_port, listening
+from raftsim.network.connection_warnings import MAX_LINES
 from raftsim.network.discovery_port import DiscoveryPort
 from raftsim.network.tls import TlsError
 from raftsim.network.wire.cluster_key import ClusterKey
@@ -247,6 +248,19 @@ async def test_rejected_connection_is_logged(search: Search, caplog, data: bytes
     (record,) = caplog.records
     assert record.levelname == level
     assert all(fragment in record.getMessage() for fragment in fragments)
+
+
+async def test_repeated_rejection_does_not_suppress_other_warnings(search: Search, caplog) -> None:
+    search.responses[LISTED] = ProtocolViolation("wrong port")
+    await search.start()
+    await asyncio.sleep(30 * MAX_LINES + 1)  # The rate limit uses real time, so these attempts share one window.
+    search.connect(b"GET / HTTP/1.1\r\n")
+    search.responses[LISTED] = ProtocolViolation("wrong key")
+    await asyncio.sleep(30)
+    first, http, changed = caplog.messages
+    assert "wrong port" in first
+    assert "HTTP request" in http
+    assert "wrong key" in changed
 
 
 async def test_query_timeout_is_logged(search: Search, caplog: pytest.LogCaptureFixture) -> None:
