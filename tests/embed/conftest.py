@@ -6,7 +6,8 @@ from raftsim.agent.free_ports import free_ports
 from raftsim.embed import serve
 from tests.embed.journal import Journal
 
-FAST_ELECTIONS = {"raftsim": {"election_timeout_min": "50ms", "heartbeat_interval": "10ms"}}
+# For a server that's alone. With `check_quorum`, it would step down whenever one sync took longer than this timeout.
+FAST_ELECTIONS = {"raftsim": {"election_timeout_min": "50ms", "heartbeat_interval": "10ms", "check_quorum": False}}
 
 
 @pytest.fixture
