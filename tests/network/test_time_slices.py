@@ -23,20 +23,9 @@ def busy(ms: float, name: str = "") -> Slices[str]:
     return name
 
 
-async def test_long_jobs_do_not_starve_other_tasks() -> None:
-    turns = 0
-
-    async def count() -> None:
-        nonlocal turns
-        while True:
-            await asyncio.sleep(0)
-            turns += 1
-
-    counting = asyncio.create_task(count())
-    slices = TimeSlices()
-    assert await asyncio.gather(*(slices.run(busy(50, str(number))) for number in range(4))) == ["0", "1", "2", "3"]
-    counting.cancel()
-    assert turns >= 50  # 200 ms of work in slices of 2 ms, and twice as much in one iteration at most
+async def test_long_jobs_do_not_starve_other_tasks(monkeypatch: pytest.MonkeyPatch) -> None:
+    iterations = await FakeCpu(monkeypatch, load=1).run(a=80, b=80, c=80, d=80)
+    assert max(map(len, iterations)) <= 16  # two slices
 
 
 async def test_canceled_and_failed_jobs_do_not_affect_other_jobs() -> None:

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 import gzip
 import json
-import time
 from collections.abc import Iterator
 from typing import Any
 from urllib.parse import quote
@@ -14,6 +12,8 @@ from urllib.parse import quote
 import pytest
 
 from raftsim.http.compression import MAX_CODED_BYTES
+from raftsim.http.endpoints import variable_pages
+from raftsim.http.endpoints.variable_json import encode_variables, without_secrets
 from raftsim.http.endpoints.variable_pages import ListOptions, variable_page
 from raftsim.http.filters.request_filter import RequestFilter
 from raftsim.http.go_json import encode
@@ -24,8 +24,11 @@ from raftsim.machine.acl_permissions import EVERYTHING, Access
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.base import run_to_completion
 from raftsim.machine.variable_commands import MIN_TTL_NS, acquire_command, put_command
+from raftsim.machine.variable_table import BLOCK
 from raftsim.machine.variables import Variables
-from tests.http.fakes import Client, FakeAgent, Reply, exchange, ok
+from raftsim.network.time_slices import SLICE_S
+from tests.http.fakes import Client, FakeAgent, exchange, ok
+from tests.polling import eventually
 
 COUNT = 1000
 
@@ -117,42 +120,53 @@ async def test_body_over_a_megabyte_is_chunked(server: HttpServer, agent: FakeAg
     assert len(json.loads(gzip.decompress(short.body))) == 1000
 
 
-@pytest.fixture
-def no_collections() -> Iterator[None]:
-    """Disable garbage collection, whose duration depends on the objects left over from earlier tests."""
-    gc.disable()
-    yield
-    gc.enable()
+class WorkClock:
+    """A CPU clock that only advances when a list visits or encodes a variable. A slice is 100 of those steps."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.steps = 0
+
+        def visit(variable, access):
+            self.steps += 1
+            return without_secrets(variable, access)
+
+        def encode_all(variables, *, pretty):
+            self.steps += len(variables)
+            return encode_variables(variables, pretty=pretty)
+
+        monkeypatch.setattr(variable_pages, "without_secrets", visit)
+        monkeypatch.setattr(variable_pages, "encode_variables", encode_all)
+
+    def thread_time(self) -> float:
+        return self.steps * SLICE_S / 100
+
+    perf_counter = thread_time
 
 
-@pytest.mark.usefixtures("no_collections")
-async def test_many_lists_are_spread_over_event_loop_iterations(server: HttpServer, agent: FakeAgent) -> None:
-    """No single loop iteration uses a large share of the total CPU time."""
+async def test_many_lists_are_spread_over_event_loop_iterations(agent: FakeAgent, monkeypatch) -> None:
+    count = 12 * BLOCK
     machine = Variables()
-    for number in range(9000):
+    for number in range(count):
         machine.apply(number + 2, put_command("default", f"a/{number:04}", {"k": "v"}, None, 10**18))
     agent.outcome = ok(machine.query(("list", "default", "")))
     agent.held = True
-
-    def bodies() -> list[bytes]:
-        """Fetch the bodies. This runs in a separate thread so that its CPU time isn't counted."""
+    clock = WorkClock(monkeypatch)
+    server = HttpServer(agent, "127.0.0.1", 0, cpu_clock=clock)
+    await server.start()
+    try:
         targets = ["/v1/vars"] * 10 + [f"/v1/vars?filter=Path+!=+{number}" for number in range(10)]
-        return [answer.body for answer in asyncio.run(gathered(server.port, targets))]
-
-    listing = asyncio.create_task(asyncio.to_thread(bodies))
-    while len(agent.waiting) < 20:
-        agent.asking.clear()
-        await agent.was_asked()
-    agent.release()
-    began = last = time.thread_time()
-    longest = 0.0
-    while not listing.done():
-        await asyncio.sleep(0)
-        now = time.thread_time()
-        longest, last = max(longest, now - last), now
-    assert len(set(await listing)) == 1
-    assert longest < (last - began) / 10
-
-
-async def gathered(port: int, targets: list[str]) -> list[Reply]:
-    return await asyncio.gather(*(exchange(port, f"GET {target}") for target in targets))
+        listing = asyncio.gather(*(exchange(server.port, f"GET {target}") for target in targets))
+        await eventually(lambda: len(agent.waiting) == len(targets))
+        agent.release()
+        busiest = 0
+        while not listing.done():
+            before = clock.steps
+            await asyncio.sleep(0)
+            busiest = max(busiest, clock.steps - before)
+    finally:
+        await server.stop()
+    assert len({reply.body for reply in await listing}) == 1
+    assert (
+        clock.steps >= 21 * count
+    )  # Each filtered list visits and encodes every variable. The others share their JSON.
+    assert busiest <= 2 * (100 + BLOCK)  # two slices, each of which may end by encoding a whole block
