@@ -19,21 +19,24 @@ COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-inte
 def check_same_digests(directory: Path) -> None:
     """Run a few scenarios with both the compiled build and pure Python.
 
-    If the digests differ, deletes the compiled build in `directory` and raises Failure.
+    If either run fails or the digests differ, deletes the compiled build in `directory` and raises Failure.
     """
-    command = [*RUN_MODULE, "raftsim", "run", *COMPARED, "-seed=1", "-json"]
-    with TemporaryDirectory(prefix="raftsim-") as empty_home:
-        runs = [
-            subprocess.run(command, env={**os.environ, **home}, capture_output=True, text=True, check=False)
-            for home in ({}, {"RAFTSIM_HOME": empty_home})
-        ]
-    compiled, pure = (_digests(run.stdout) for run in runs)
-    if compiled != pure:
+    try:
+        compiled = _digests("the compiled build", {})
+        with TemporaryDirectory(prefix="raftsim-") as empty_home:
+            pure = _digests("pure Python", {"RAFTSIM_HOME": empty_home})
+        if compiled != pure:
+            raise Failure("its trace digests differ from pure Python's")
+    except Failure as problem:
         shutil.rmtree(directory)
-        error = runs[0].stderr.strip().splitlines()[-1:] or ["the trace digests differ"]
-        raise Failure(f"deleted the compiled build because it doesn't behave like the Python source: {error[0]}")
+        raise Failure(f"deleted the compiled build because {problem}") from None
 
 
-def _digests(output: str) -> list[str]:
-    """Skip anything that the interpreter printed at startup."""
-    return [json.loads(line[line.index("{") :])["digest"] for line in output.splitlines() if '"digest"' in line]
+def _digests(build: str, environment: dict[str, str]) -> list[str]:
+    """Return the digest of each scenario. Raises Failure unless all of them pass."""
+    command = [*RUN_MODULE, "raftsim", "run", *COMPARED, "-seed=1", "-json"]
+    run = subprocess.run(command, env={**os.environ, **environment}, capture_output=True, text=True, check=False)
+    if run.returncode != 0:
+        last_error = run.stderr.strip().splitlines()[-1:]
+        raise Failure(": ".join([f"a test run with {build} exited with code {run.returncode}", *last_error]))
+    return [json.loads(line)["digest"] for line in run.stdout.splitlines()]
