@@ -65,6 +65,28 @@ def test_replacement_that_needs_a_server_that_just_failed_is_never_appended(forw
     assert world.hosts[leader].node.raft.config_index == config_index
 
 
+@pytest.mark.parametrize("action", [REMOVE, LEARNER])
+@pytest.mark.parametrize("is_one_way", [False, True])
+def test_leader_keeps_its_vote_until_its_successors_can_reach_each_other(action, is_one_way):
+    world, leader, (first, second) = settled_cluster(3, node_settings=NodeSettings(autopilot=True))
+    config_index = leading(world).config_index
+    world.cut_links([(first, second)] if is_one_way else [(first, second), (second, first)])
+    outcome = change(world, **{leader: action})
+    assert (outcome.kind, outcome.reason) == (REFUSED, LAGGING)
+    assert all(world.ids[name] in outcome.detail for name in (first, second))
+    assert (world.leader(), leading(world).config_index) == (leader, config_index)
+    world.heal()
+    assert change(world, **{leader: action}).kind == OK
+    assert elected(world) in (first, second)
+
+
+def test_broken_link_does_not_matter_if_a_majority_of_the_successors_is_connected():
+    world, leader, (first, second, _) = settled_cluster(4, node_settings=NodeSettings(autopilot=True))
+    world.cut_links([(first, second), (second, first)])
+    assert change(world, **{leader: REMOVE}).kind == OK
+    assert elected(world) != leader
+
+
 def test_non_voter_that_just_failed_is_not_promoted():
     world, _, _ = settled_cluster(1)
     world.add("n2")
