@@ -8,7 +8,7 @@ import subprocess
 import sys
 import threading
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from http.client import HTTPConnection
 from typing import Any
 
@@ -97,14 +97,19 @@ class Running:
             raise
 
 
-@contextmanager
-def running(*args: str, real: bool = False, **options: Any) -> Iterator[Running]:
+def running(*args: str, real: bool = False, **options: Any) -> AbstractContextManager[Running]:
     """Run a command for the duration of the block.
 
     With `real`, start a new Python process instead of a fork. `options` are passed to `Popen` and imply `real`.
     """
     start = REAL if real or options else forked.command()
-    command = Running([*start, *args], options)
+    return running_program([*start, *args], **options)
+
+
+@contextmanager
+def running_program(arguments: Sequence[str], **options: Any) -> Iterator[Running]:
+    """Run any program for the duration of the block."""
+    command = Running(arguments, options)
     try:
         yield command
     finally:

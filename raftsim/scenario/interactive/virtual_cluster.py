@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import secrets
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import Future
+from functools import cached_property
 from math import inf
 from typing import Any, Final, Protocol
 
@@ -80,8 +81,13 @@ class VirtualCluster:
         self.step_runner = SimulatedSteps(self.context, self.target, scenario, self.input_log, self._follow_servers)
         self.replay = Replay(self, past) if past else None
         self.target.driver = self.replay or self.pace
-        self._main_coroutine = self._run(scenario)
+        self._scenario = scenario
         self._follow_servers()
+
+    @cached_property
+    def _main_coroutine(self) -> Coroutine[Any, None, None]:
+        """Created by the first turn. Python would warn about the coroutine if the cluster were closed before that."""
+        return self._run(self._scenario)
 
     def turn(self) -> float:
         """Advance the simulation by one slice. Returns how many seconds the caller may sleep before the next turn."""

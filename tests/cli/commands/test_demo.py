@@ -187,9 +187,13 @@ sys.exit(main())
 )
 def test_ctrl_c_inside_a_finalizer_stops_the_demo(home: Path, trigger: str, option: str, code: int) -> None:
     args = ("demo", "-nodes=1", "-http-port=0", option)
-    result = processes.run_to_exit([sys.executable, "-c", CTRL_C_IN_FINALIZER, trigger, *args])
-    assert result.returncode == code, result.stderr
-    assert result.stdout.splitlines()[-1:] == ([] if code else ["==> Stopping..."])
+    with processes.running_program([sys.executable, "-c", CTRL_C_IN_FINALIZER, trigger, *args]) as demo:
+        # Importing, running, and exiting all take CPU time, so each has its own timeout.
+        if not code:
+            demo.wait_for("==> Starting")
+            demo.wait_for("==> Stopping...")
+        assert demo.wait() == code, demo.output
+    assert [line for line in demo.lines if line][-1:] == ([] if code else ["==> Stopping..."])
     assert not list(home.glob("clusters/*"))
 
 
