@@ -1,31 +1,27 @@
 var-index0:
-  ask: 'GET /v1/var/b/a?index=0&wait=10s'
+  ask: 'GET /v1/var/b/a?index=0&wait=5m'
   first:
     - {ask: PUT /v1/var/b/a, send: '{"Items":{"k":"v"}}'}
   status: 200
-  within: 4
 
 var-old-index-immediate:
-  ask: 'GET /v1/var/b/a?index=1&wait=10s'
+  ask: 'GET /v1/var/b/a?index=1&wait=5m'
   first:
     - {ask: PUT /v1/var/b/a, send: '{"Items":{"k":"v"}}'}
   status: 200
-  within: 4
 
 ignored-on-status:
-  ask: 'GET /v1/status/peers?index=99999999&wait=10s'
+  ask: 'GET /v1/status/peers?index=99999999&wait=5m'
   status: 200
-  within: 4
 
 a-change-wakes:
-  ask: 'GET /v1/var/b/woken?index=<first.ModifyIndex>&wait=20s'
+  ask: 'GET /v1/var/b/woken?index=<first.ModifyIndex>&wait=5m'
   first:
     - {ask: PUT /v1/var/b/woken, send: '{"Items":{"k":"1"}}', as: first, status: 200}
   meanwhile:
     - {ask: PUT /v1/var/b/woken, send: '{"Items":{"k":"2"}}', in: 0.3, status: 200}
   status: 200
   part: {Items: {k: '2'}}
-  within: 10
   waits: true
 
 nothing-new-in-time:
@@ -36,12 +32,10 @@ nothing-new-in-time:
   has: {X-Nomad-Index: <first.ModifyIndex>}
   part: {Items: {k: '1'}}
   after: 0.4
-  within: 5
   waits: true
 
 wait-alone-does-not:
-  ask: 'GET /v1/var/b/a?wait=10s'
+  ask: 'GET /v1/var/b/a?wait=5m'
   first:
     - {ask: PUT /v1/var/b/a, send: '{"Items":{"k":"v"}}'}
   status: 200
-  within: 4

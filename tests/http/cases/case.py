@@ -11,8 +11,9 @@ A file is a mapping of names to cases. `<word>` in a request or an expectation i
     text, like, json, part  the body: exact, a regular expression to find, a JSON value, a subset of one (match.py)
     holds                   Python expressions over `body`, `headers` and the names of `first`
     stream                  the body has no end: check the part that arrives within `s` seconds (streams.py)
-    within, after           maximum and minimum seconds until the response is complete. They only distinguish
-                            an immediate response from a wait, such as the 5 s for a leader, so keep them loose
+    within, after           maximum and minimum seconds until the response is complete. Load can delay a live response,
+                            so test_response_times.py checks `within` in virtual time, for the state `no-leader`.
+                            To show that a query doesn't block, give it a `wait` that's longer than the client's timeout
     eventually              repeat the request until the response is right
     rest_s                  seconds to wait before the request
     waits                   the case takes seconds: it runs in parallel with all others of this kind

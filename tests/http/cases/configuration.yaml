@@ -164,9 +164,8 @@ put:
   text: ""
 
 never-blocks:
-  ask: 'GET /v1/operator/raft/configuration?index=99999&wait=10s'
+  ask: 'GET /v1/operator/raft/configuration?index=99999&wait=5m'
   status: 200
-  within: 4
 
 stale-false-at-a-follower:
   ask: 'GET /v1/operator/raft/configuration?stale=0'

@@ -233,7 +233,6 @@ index-out-of-range:
 largest-index:
   ask: 'GET /v1/status/peers?index=18446744073709551615'
   status: 200
-  within: 4
 
 wait-without-a-unit:
   ask: 'GET /v1/regions?wait=5'

@@ -8,6 +8,7 @@ import socket
 import time
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from typing import Any, Final
 
 from raftsim.local_cluster.cluster_spec import NodePlan
@@ -16,7 +17,7 @@ from tests.http.cases.case import ABSENT, Case, Step
 from tests.http.cases.match import Mismatch, Tag, check, expect
 from tests.http.cases.states import States, World
 from tests.http.cases.streams import check_stream
-from tests.http.cases.wire import Answer, ask, unasked
+from tests.http.cases.wire import Answer, unasked
 from tests.polling import TimedOut, wait_until
 
 EVENTUALLY_S: Final = 30.0
@@ -28,7 +29,7 @@ def play(case: Case, states: States) -> None:
     """Raises Mismatch for a wrong response, and Unavailable if the state of the case cannot be built."""
     world = states.world(*world_of(case))
     try:
-        Play(case, world).run()
+        Play(replace(case, within=None), world).run()  # See test_response_times.py.
     finally:
         if case.breaks:
             world.repair()
@@ -113,7 +114,7 @@ class Play:
         if body is None and method in ("PUT", "POST", "PATCH"):
             body = b""
         address = self._server(step.to).http_address if step.to != "any" else self._world.address("any")
-        return lambda: ask(address, method, target, headers, body, read_s=read_s)
+        return lambda: self._world.ask(address, method, target, headers, body, read_s=read_s)
 
     # names
 

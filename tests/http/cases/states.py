@@ -32,6 +32,8 @@ class Unavailable(AssertionError):
 class World:
     """One cluster in one state. `names`: values that cases may use, besides the names of servers."""
 
+    ask = staticmethod(ask)
+
     def __init__(self, cluster: LocalCluster) -> None:
         self.cluster = cluster
         self.names: dict[str, str] = {}
@@ -88,7 +90,7 @@ class World:
     def request(self, request: str, body: object = None, *, to: str = "leader", token: str = "") -> Answer:
         method, target = request.split(" ", 1)
         headers = {"X-Nomad-Token": token} if token else {}
-        return ask(self.address(to), method, target, headers, None if body is None else json.dumps(body).encode())
+        return self.ask(self.address(to), method, target, headers, None if body is None else json.dumps(body).encode())
 
     def read(self, path: str, *, to: str = "leader") -> Any:
         """Return the JSON at `path`. Raises Mismatch if the request fails."""

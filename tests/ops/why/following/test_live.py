@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.agent.processes import wait_until
 from tests.cli.terminal import run_on_terminal
 from tests.ops.why.following.frozen_storm import short_plan
 from tests.ops.why.following.live_site import LiveSite, break_local_cluster
 from tests.ops.why.following.rounds import follow_advice
+from tests.polling import wait_until
 
 pytestmark = [pytest.mark.integration, pytest.mark.live]
 
