@@ -13,6 +13,11 @@ state machine, which the `replay_*.py` modules also run in other processes for t
 
 from __future__ import annotations
 
+from raftsim.base.quoting import escaped
+
 
 class ConfigError(ValueError):
     """A server's configuration is invalid. The message identifies the source and the key."""
+
+    def __str__(self) -> str:
+        return escaped(super().__str__())  # Any key, value, or filename in the message can contain a line break.

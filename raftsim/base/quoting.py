@@ -15,7 +15,12 @@ def quoted(value: object) -> str:
 
 def one_line(text: str, max_chars: int = MAX_QUOTED_CHARS) -> str:
     """Shorten `text`, and escape its line breaks and other unprintable characters."""
-    return "".join(char if char.isprintable() else repr(char)[1:-1] for char in shortened(text, max_chars))
+    return escaped(shortened(text, max_chars))
+
+
+def escaped(text: str) -> str:
+    """Escape the line breaks and other unprintable characters in `text`. Doing this twice changes nothing more."""
+    return text if text.isprintable() else "".join(char if char.isprintable() else repr(char)[1:-1] for char in text)
 
 
 def shortened(text: str, max_chars: int) -> str:

@@ -12,6 +12,7 @@ from typing import Final
 from raftsim.agent.agent import Agent
 from raftsim.agent.in_process import defer_cancellation, start_agent
 from raftsim.agent.runtime import Runtime
+from raftsim.base.quoting import escaped
 from raftsim.client.settings import ClientSettings
 from raftsim.embed.arguments import agent_config, check_timeout, create_machine
 from raftsim.embed.leadership import Leadership
@@ -76,7 +77,7 @@ async def serve(
         data_dir=data_dir, bind=bind, advertise=address, peers=peers, http=http, config=config or {}
     )
     for warning in settings.warnings:
-        _logger.warning("%s", warning)
+        _logger.warning("%s", escaped(warning))
     state_machine = create_machine(machine)
     failure = _Failure(address)
     leadership = Leadership()

@@ -17,6 +17,7 @@ from raftsim.agent.config_sources import SourcedValue, read_all, read_layers, re
 from raftsim.agent.identity import listed_self
 from raftsim.base.errors import Failure, failing
 from raftsim.base.input.error_list import abridged
+from raftsim.base.quoting import escaped
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.commands.agent import KEYS as OPTIONS
 from raftsim.cli.commands.agent import agent, sources
@@ -58,12 +59,11 @@ def validate(*, paths: tuple[str, ...]) -> int:
             f"Error loading configuration from {path}: {problem}" for layer in path_layers for problem in layer.problems
         ]
         if not any(layer.values or layer.problems for layer in path_layers):
-            print(f"No configuration loaded from {path}", file=sys.stderr)
+            print(f"No configuration loaded from {escaped(path)}", file=sys.stderr)
         layers += path_layers
     if problems:
         ignored = [warning for layer in layers for warning in layer.warnings]
-        lines = [*_format_warnings(abridged(ignored, "warning")), *abridged(problems), "Configuration is invalid"]
-        raise Failure("\n".join(lines))
+        raise _invalid(abridged(ignored, "warning"), abridged(problems))
     resolved = resolve(layers)
     warnings = resolved.warnings
     try:
@@ -79,15 +79,19 @@ def validate(*, paths: tuple[str, ...]) -> int:
             built, anywhere=by_host or any("{{" in str(setting.written) for setting in resolved.values.values())
         )
     except ConfigError as error:
-        raise Failure("\n".join([*_format_warnings(warnings), str(error), "Configuration is invalid"])) from None
+        raise _invalid(warnings, [str(error)]) from None
     for warning in _format_warnings(warnings):
         terminal.show(warning, hanging=INDENT, stream=sys.stderr)
     print("Configuration is valid!")
     return 0
 
 
+def _invalid(warnings: Iterable[str], problems: Iterable[str]) -> Failure:
+    return Failure("\n".join([*_format_warnings(warnings), *map(escaped, problems), "Configuration is invalid"]))
+
+
 def _format_warnings(warnings: Iterable[str]) -> list[str]:
-    return [f"WARNING: {warning}" for warning in warnings]
+    return [f"WARNING: {escaped(warning)}" for warning in warnings]
 
 
 @config.command(
@@ -129,7 +133,7 @@ def _as_text(values: dict[str, SourcedValue], *, origin: bool) -> str:
 
 def _with_origin(setting: str, origin: str, column: int) -> str:
     """Add the origin as a comment at `column`, or above the setting if the terminal is too narrow for that."""
-    comment = f"# {origin}"
+    comment = f"# {escaped(origin)}"
     padded = f"{setting:<{column}}  "
     width = terminal_width()
     if width is not None and len(padded + comment) > width:

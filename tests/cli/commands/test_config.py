@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -11,8 +12,10 @@ from raftsim.agent import ConfigError
 from raftsim.agent.config import load
 from raftsim.agent.config_document import document
 from raftsim.agent.config_schema import KEYS
+from raftsim.agent.main import describe_startup_error
 from raftsim.agent.startup_text import preamble, summary
 from raftsim.cli.main import main
+from raftsim.network.tls import TlsError
 
 GOOD = "name: n1\ndata_dir: /data\nserver:\n  enabled: true\n  bootstrap_expect: 1\n"
 
@@ -237,3 +240,61 @@ def test_unsupported_discovery_methods_are_rejected(
     error = capsys.readouterr().err
     assert output in error
     assert "hidden" not in error
+
+
+FORGED = "x\nFORGED\r\nFORGED\u2028FORGED\x85FORGED"
+MINIMAL = {"data_dir": "/data", "server": {"enabled": True}}
+
+
+def assert_no_forged_line(text: str) -> None:
+    assert not re.search(r"[\r\n\u2028\x85]FORGED", text), text
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {FORGED: 1},
+        {"ports": {FORGED: 1}},
+        {"client": {FORGED: 1}},
+        {"client": {FORGED: 1}, "ports": 1},
+        {"limits": {FORGED: 1}, "server": {"enabled": False}},
+        {"http_api_response_headers": {FORGED: "a"}},
+        {"raftsim": {"heartbeat_interval": "2s"}},
+        {"bind_addr": f"{{{{ {FORGED} }}}}"},
+        {"bind_addr": f"{{{{ GetInterfaceIP {json.dumps(FORGED)} }}}}"},
+        {"advertise": {"serf": "a:1"}},
+    ],
+)
+def test_keys_and_filenames_stay_on_one_line(settings, tmp_path, capsys):
+    file = tmp_path / f"{FORGED}.json"
+    file.write_text(json.dumps(MINIMAL | settings))
+    main(["config", "validate", str(file)])
+    main(["config", "show", "-origin", f"-config={file}"])
+    output = "".join(capsys.readouterr())
+    assert r"x\nFORGED" in output
+    assert_no_forged_line(output)
+
+
+@pytest.mark.parametrize("text", [None, "", "{", '"a\\nFORGED": [', '"a\\nFORGED": 1\n"a\\nFORGED": 2'])
+def test_unusable_file_is_reported_on_one_line(text, tmp_path, capsys):
+    file = tmp_path / f"{FORGED}.yaml"
+    if text is not None:
+        file.write_text(text)
+    assert main(["config", "validate", str(file)]) == 1
+    assert_no_forged_line(capsys.readouterr().err)
+
+
+def test_every_value_stays_on_one_line(good, tmp_path, capsys):
+    file = tmp_path / "value.json"
+    for key in KEYS:
+        for value in FORGED, [FORGED], [{"address": FORGED}]:
+            file.write_text(json.dumps({key: value}))
+            main(["config", "validate", str(good), str(file)])
+            assert_no_forged_line(capsys.readouterr().err)
+
+
+@pytest.mark.parametrize(
+    "error", [ConfigError(FORGED), TlsError(f"open {FORGED}"), FileNotFoundError(2, "Not found", FORGED)]
+)
+def test_startup_error_stays_on_one_line(error):
+    assert_no_forged_line(describe_startup_error(error))
