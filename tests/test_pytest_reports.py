@@ -1,5 +1,9 @@
 """Scenario files and property tests, as another project's pytest runs them."""
 
+import json
+import re
+import xml.etree.ElementTree as ET
+
 import pytest
 
 from tests.test_pytest_virtual_time import run_with_plugins
@@ -9,6 +13,13 @@ pytestmark = pytest.mark.integration
 
 PLUGIN = "raftsim.pytest_plugin"
 SCENARIO = "name: example\nsteps:\n  - until: {leader: one}\n  - %s\n"
+BROKEN_MACHINE = """
+from raftsim.replicated import Replicated
+
+class Broken(Replicated):
+    def __init__(self):
+        raise ValueError(%a)
+"""
 PROPERTIES = """
 from hypothesis import given, settings
 from hypothesis.stateful import rule
@@ -58,6 +69,39 @@ def test_mistake_is_reported_without_a_traceback(pytester, options, message):
     assert result.ret != pytest.ExitCode.OK
     assert message in output
     assert "Traceback" not in output
+
+
+FORGED = "x\nFORGED\x1b[2J\x07\rFORGED\u202e"
+
+
+@pytest.mark.parametrize("options", ["-rA", "-vv -rA", "-n1 -v", "--collect-only"])
+def test_text_from_a_scenario_file_stays_text(pytester, options):
+    text_steps = [{"say": FORGED}, {"attempt": {"write": {"a": FORGED}}}]
+    scenarios = {
+        "pass": {"about": FORGED, "steps": [{"put": 1}]},
+        "fail": {
+            "about": FORGED,
+            "steps": [*text_steps, {"check": {"voters": 9}}],
+        },
+        "machine-fails": {"machine": "broken.py:Broken", "steps": [{"put": 1}]},
+        "bad-key": {FORGED: 1, "steps": [{FORGED: 1}]},
+        "bad-name": {"name": FORGED, "steps": [{"crash": FORGED}]},
+        "bad-machine": {"machine": f"{FORGED}.py:A", "steps": [{"put": 1}]},
+        "bad-tier": {"tier": "agent", "steps": [{"hold": {"to": "n1"}}]},
+    }
+    pytester.path.joinpath("broken.py").write_text(BROKEN_MACHINE % FORGED)
+    for name, scenario in scenarios.items():
+        pytester.path.joinpath(f"{name}{FORGED}.json").write_text(json.dumps({"name": "a", **scenario}))
+    addopts = f"--continue-on-collection-errors --junitxml=out.xml -o junit_logging=all {options}"
+    pytester.makeini(f"[pytest]\nraftsim_scenarios = *.json\naddopts = {addopts}")
+    result = run_with_plugins(pytester, PLUGIN, "xdist")
+    if options != "--collect-only":
+        result.assert_outcomes(passed=1, failed=1, errors=5)
+    junit = ET.parse(pytester.path / "out.xml").iter()
+    texts = [text for element in junit for text in (element.text or "", *element.attrib.values())]
+    for text in str(result.stdout), str(result.stderr), *texts:
+        assert not re.search(r"\nFORGED|[\x1b\x07\r\u202e]", text), text
+    assert r"x\nFORGED\x1b[2J" in str(result.stdout)
 
 
 def test_summary_has_the_evidence_from_worker_processes(pytester):

@@ -37,4 +37,4 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Col
         return None
     from raftsim.pytest_plugin.scenario_items import ScenarioFile  # noqa: PLC0415 - see pytest_plugin
 
-    return ScenarioFile.from_parent(parent, path=file_path)
+    return ScenarioFile.for_path(parent, file_path)

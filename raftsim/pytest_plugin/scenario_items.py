@@ -1,4 +1,7 @@
-"""Runs a scenario file as one test for each seed."""
+"""Runs a scenario file as one test for each seed.
+
+pytest prints whatever it's given, so the file's name and all text from the file are escaped here.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +13,7 @@ from typing import Any, Final
 import pytest
 
 from raftsim.base.errors import Failure
+from raftsim.base.quoting import escaped
 from raftsim.scenario.load_by_name import load_all
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import run_simulated
@@ -21,6 +25,13 @@ _MAX_SEEDS: Final = 10_000
 
 
 class ScenarioFile(pytest.File):
+    @classmethod
+    def for_path(cls, parent: pytest.Collector, path: Path) -> ScenarioFile:
+        file = cls.from_parent(parent, path=path)
+        if file.nodeid.isprintable() and file.name.isprintable():
+            return file
+        return cls.from_parent(parent, path=path, name=escaped(file.name), nodeid=escaped(file.nodeid))
+
     def collect(self) -> Iterator[ScenarioRun]:
         seeds = self.config.getini("raftsim_scenario_seeds")
         if not (str(seeds).isdecimal() and 0 < int(seeds) <= _MAX_SEEDS):
@@ -44,10 +55,12 @@ class ScenarioRun(pytest.Item):
         report = run_simulated(self._scenario, self._seed, lines.append, digested=False)
         if report.verdict == PASS:
             return
-        self.add_report_section("call", "raftsim", "\n".join(f"{line.time_s:8.3f}s  {line.text}" for line in lines))
+        output = "\n".join(f"{line.time_s:8.3f}s  {escaped(line.text)}" for line in lines)
+        self.add_report_section("call", "raftsim", output)
         location = f"{self.path}:{report.line}" if report.line else self.path
         command = f"raftsim run {shlex.quote(str(self.path))} -seed={self._seed}"
-        pytest.fail(f"{LABELS[report.verdict]}  {location}: {report.reason}\nTo replay: {command}", pytrace=False)
+        message = [f"{LABELS[report.verdict]}  {location}: {report.reason}", f"To replay: {command}"]
+        pytest.fail("\n".join(map(escaped, message)), pytrace=False)
 
     def reportinfo(self) -> tuple[Path, int, str]:
-        return self.path, 0, f"{self._scenario.name}, seed {self._seed}"
+        return Path(escaped(str(self.path))), 0, f"{self._scenario.name}, seed {self._seed}"

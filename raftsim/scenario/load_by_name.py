@@ -10,6 +10,7 @@ from dataclasses import replace
 from raftsim.agent.import_state_machine import relative_to
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.base.input.error_list import abridged
+from raftsim.base.quoting import escaped
 from raftsim.base.tiers import Tier
 from raftsim.scenario.language import INLINE_PREFIX
 from raftsim.scenario.language.inline_steps import scenario_of
@@ -102,6 +103,6 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
 
 def bad_input(problems: Iterable[str], consequence: str) -> Failure:
     """Build a Failure that lists the problems, followed by a line with their count and `consequence`."""
-    lines = list(problems)
+    lines = [escaped(problem) for problem in problems]
     noun = "errors" if len(lines) > 1 else "error"
     return Failure("\n".join([*abridged(lines), f"{len(lines):,} {noun}, {consequence}"]), code=BAD_INPUT)

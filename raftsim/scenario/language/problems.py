@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.base.input.error_list import abridged
-from raftsim.base.quoting import MAX_MESSAGE_CHARS, one_line
+from raftsim.base.quoting import MAX_MESSAGE_CHARS, escaped, one_line
 from raftsim.base.text_files import normalize_newlines
 from raftsim.scenario.language.suggestions import equivalent, intended
 
@@ -35,7 +35,7 @@ class Problem:
 
     def describe(self, file: str) -> str:
         location = f"{file}:{self.line}:{self.column}" if self.line else file
-        return f"{one_line(location, MAX_MESSAGE_CHARS)}: error: {self.text}"
+        return f"{one_line(location, MAX_MESSAGE_CHARS)}: error: {escaped(self.text)}"
 
 
 class FieldError(Exception):
