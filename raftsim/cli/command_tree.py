@@ -38,7 +38,7 @@ COMMANDS = {
         "list": "List the available scenarios",
         "show": "Show a scenario as a timeline of servers and steps",
         "record": "Turn your actions on a local cluster into a scenario",
-        "check": "Validate scenario files without running them",
+        "check": "Validate scenario files without running their steps",
         "schema": "Print the JSON Schema for scenario files",
     },
     "Plan maintenance:": {

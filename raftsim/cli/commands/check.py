@@ -29,9 +29,12 @@ from raftsim.scenario.tiers import tier_problem
 @click.argument("file", nargs=-1, required=True, shell_complete=scenario_completion.scenarios)
 @product_option("Also check that each scenario can run on")
 def check(*, file: tuple[str, ...], on: str) -> None:
-    """Check scenario files for errors without running them.
+    """Check scenario files for errors without running their steps.
 
     Each error is reported with its line and column.
+
+    Only check files that you trust, because a check can run their code. It executes the top level of a Python scenario.
+    If a scenario or a swarm plan specifies a 'machine', it imports that state machine and calls its code.
 
     The exit code is 0 if every file is valid and, with -on, can run on that product. Otherwise, it's 2.
     """

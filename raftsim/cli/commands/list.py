@@ -35,6 +35,8 @@ def list_(*, as_json: bool, on: str) -> None:
 
     Scenarios in ./scenarios come first, followed by the bundled scenarios and their groups. To run any other file, pass
     its path to 'raftsim run'.
+
+    If a file in ./scenarios specifies a 'machine', listing it imports that state machine, which runs its code.
     """
     stored = json.loads((bundled_directory(DIRECTORY) / TITLES).read_bytes())
     grouped = groups()
