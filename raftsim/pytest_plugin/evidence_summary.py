@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import pytest
 
-_SUMMARIES: Final = pytest.StashKey[list[tuple[str, str]]]()
+_SUMMARIES: Final = pytest.StashKey[list[tuple[str, ...]]]()
 
 
 @pytest.hookimpl(wrapper=True)
@@ -35,6 +35,7 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
         return
     terminalreporter.section("raftsim property tests")
     for report in reports:
-        for requests, faults in report.raftsim_evidence:
+        for requests, *details in report.raftsim_evidence:
             terminalreporter.line(f"{report.nodeid.removesuffix('::runTest')}: {requests}")
-            terminalreporter.line(f"  {faults}")
+            for detail in details:
+                terminalreporter.line(f"  {detail}")

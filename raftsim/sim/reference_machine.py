@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from raftsim.machine.base import (
+    InvalidRequest,
     Lease,
     Listener,
     Machine,
@@ -39,7 +40,8 @@ class Reference:
     """The reference state machine. On the first wrong result, it calls `report` with the server name and a message.
 
     `error` is the user's exception behind that report, if there is one. Each of the `invariants` is called with a
-    server's instance of the user's class after every command.
+    server's instance of the user's class after every command. `refusals` and `skipped_replay` are notes
+    for a run that passes.
     """
 
     def __init__(self, new_machine: Callable[[], Machine], report: Callable[[str, str], None]) -> None:
@@ -49,6 +51,8 @@ class Reference:
         self.samples = Samples(self._machine)
         self.error: BaseException | None = None
         self.invariants: dict[str, Callable[[Any], object]] = {}
+        self.refusals: dict[str, str] = {}  # the first for each method and type of exception
+        self.skipped_replay = ""
         self._audit = StateAudit(self._machine, new_machine)
         self._replayed_index = 0
         self._report = report
@@ -137,8 +141,15 @@ class Reference:
             if difference := hash_seed_dependence(self._new_machine, self._work):
                 self._fail(name, difference)
         except CannotReplay as error:
-            return f"dependence on the hash seed wasn't checked: {error}"
+            self.skipped_replay = f"dependence on the hash seed wasn't checked: {error}"
+            return self.skipped_replay
         return ""
+
+    def note_refusal(self, method: str, error: BaseException) -> None:
+        """Record an exception that only refuses a request. It may be a bug, and a test may ignore the outcome."""
+        if not isinstance(error, InvalidRequest):
+            note = f"a request was refused because {method} raised {describe_error(error)}"
+            self.refusals.setdefault(f"{method} {type(error).__name__}", note)
 
     def replaced(self, index: int, replacement: Replacement) -> None:
         """Apply an operator's restore, which replaces the state at `index`."""
@@ -259,7 +270,11 @@ class ComparedMachine:
         self._restores_same_history = same_history
 
     def check_command(self, data: bytes) -> int | None:
-        return self._machine.check_command(data)
+        try:
+            return self._machine.check_command(data)
+        except USER_ERRORS as error:
+            self._reference.note_refusal("check_command", error)
+            raise
 
     def apply(self, index: int, data: bytes) -> Any:
         result = self._machine.apply(index, data)
@@ -270,11 +285,18 @@ class ComparedMachine:
             for query in self._reference.samples.queries:
                 if query != ANY_MACHINE:
                     with suppress(*USER_ERRORS):  # A failed query doesn't stop a server.
-                        self.query(query)
+                        self._compared_query(query)
         self._reference.check_state(self._name, self._machine, index, data, restored=self._restored)
         return result
 
     def query(self, query: tuple[Any, ...]) -> Any:
+        try:
+            return self._compared_query(query)
+        except USER_ERRORS as error:
+            self._reference.note_refusal("query", error)
+            raise
+
+    def _compared_query(self, query: tuple[Any, ...]) -> Any:
         is_current = 0 < self._index == self._reference.index
         try:
             result = self._reference.run_query(self._name, self._machine, query)

@@ -15,6 +15,7 @@ from raftsim.replicated.calls import Call
 from raftsim.replicated.examples import Examples, typed_arguments
 from raftsim.replicated.methods import Method, method_of
 from raftsim.replicated.schema import methods_of
+from raftsim.testing.hypothesis_versions import HAS_ALPHABETS
 from raftsim.testing.machine_factory import factory_for
 
 _CHOICES: Final = st.sampled_from(range(256))
@@ -50,7 +51,7 @@ def _rule_for(name: str) -> Callable[..., Any]:
 
 
 @st.composite
-def _arguments(draw: st.DrawFn, /, name: str) -> dict[str, Any]:
+def _arguments(draw: st.DrawFn, name: str) -> dict[str, Any]:
     """Draw arguments in their JSON form, so that a failure's printed steps need no imports."""
     test = draw(st.runner())
     state = test.cluster._context.target.reference.users_object()
@@ -61,11 +62,17 @@ def _arguments(draw: st.DrawFn, /, name: str) -> dict[str, Any]:
 
 def _any_value(info: types.StrType | types.IntType | types.FloatType) -> st.SearchStrategy[Any]:
     if isinstance(info, types.StrType):
-        characters = st.characters(codec="utf-8")
-        if info.pattern:
+        characters = st.characters(codec="utf-8") if HAS_ALPHABETS else st.characters().filter(_is_encodable)
+        if info.pattern and HAS_ALPHABETS:
             return st.from_regex(info.pattern, alphabet=characters)
+        if info.pattern:
+            return st.from_regex(info.pattern).filter(_is_encodable)
         return st.text(characters, min_size=info.min_length or 0, max_size=info.max_length)
     low, high = (info.gt if info.ge is None else info.ge), (info.lt if info.le is None else info.le)
     low = min(high or 0, 0) - _LARGE if low is None else low
     high = max(low, 0) + _LARGE if high is None else high
     return st.floats(low, high) if isinstance(info, types.FloatType) else st.integers(int(low), int(high))
+
+
+def _is_encodable(text: str) -> bool:
+    return not any("\ud800" <= character <= "\udfff" for character in text)

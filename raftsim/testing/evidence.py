@@ -32,6 +32,13 @@ class Action(NamedTuple):
     target: str = ""
 
 
+class Gap(NamedTuple):
+    """A part of a test that had no effect. Only a skipped check makes the pass wrong. The others may be intended."""
+
+    message: str
+    is_skipped_check: bool = False
+
+
 @dataclass
 class Tally:
     """The results of an action's attempts, and the reasons for those that weren't OK."""
@@ -63,8 +70,12 @@ class Evidence:
     rule_runs: Counter[str] = field(default_factory=Counter)
     events: Counter[str] = field(default_factory=Counter)  # by singular noun
     ignored_settings: set[str] = field(default_factory=set)
+    skipped_hooks: set[str] = field(default_factory=set)
+    notes: dict[str, str] = field(default_factory=dict)  # by subject, so that similar notes appear once
 
     def merge(self, other: Evidence) -> None:
+        self.notes = other.notes | self.notes
+        self.skipped_hooks |= other.skipped_hooks
         self.ignored_settings |= other.ignored_settings
         self.examples += other.examples
         self.rule_runs.update(other.rule_runs)
@@ -88,22 +99,24 @@ class Evidence:
                 faults[action.name] += tally.results[OK]
         return faults
 
-    def summary(self) -> tuple[str, str]:
-        """Return a line about the requests, and a line about what the cluster went through."""
+    def summary(self) -> tuple[str, ...]:
+        """Return a line about the requests, a line about what the cluster went through, and a line for each note."""
         results = {rule: _count(runs, "run") for rule, runs in self.rule_runs.items()}
         results |= {source: _list_counts(outcomes) for source, outcomes in self.outcomes().items()}
         sources = sorted(results, key=lambda source: (source == BUILT_IN, source))
         requests = [f"{source}: {results[source]}" for source in sources]
         events = ", ".join(_count(count, noun) for noun, count in self.events.items())
         faults = _list_counts(self.faults()) or "none"
-        return "; ".join([_count(self.examples, "example"), *requests]), f"faults: {faults}; {events}"
+        notes = [f"note: {note}" for note in sorted(self.notes.values())]
+        return "; ".join([_count(self.examples, "example"), *requests]), f"faults: {faults}; {events}", *notes
 
-    def gaps(self) -> Iterator[str]:
-        """Yield a message for each of the user's rules, requests, faults, and checks that never had an effect."""
-        yield from sorted(self.ignored_settings)
+    def gaps(self) -> Iterator[Gap]:
+        """Yield each of the user's rules, requests, faults, and checks that never had an effect."""
+        yield from map(Gap, sorted(self.ignored_settings))
+        yield from (Gap(message, is_skipped_check=True) for message in sorted(self.skipped_hooks))
         for rule, runs in self.rule_runs.items():
             if not runs:
-                yield f"{rule} never ran. Check its preconditions and bundles, or raise max_examples"
+                yield Gap(f"{rule} never ran. Check its preconditions and bundles, or raise max_examples")
         successful = {(action.source, action.kind) for action, tally in self.actions.items() if tally.results[OK]}
         for action, tally in self.actions.items():
             if action.source == BUILT_IN or tally.results[OK]:
@@ -114,7 +127,8 @@ class Evidence:
                 subject = f"{action.name} {action.target}".strip()
                 failure = {REQUEST: "never succeeded", CHECK: "never ran"}.get(action.kind, "never took effect")
                 [(reason, _)] = tally.reasons.most_common(1)
-                yield f"{action.source}: {subject} {failure} in {_count(attempts, 'attempt')}: {reason}"
+                message = f"{action.source}: {subject} {failure} in {_count(attempts, 'attempt')}: {reason}"
+                yield Gap(message, is_skipped_check=action.kind == CHECK)
 
 
 def _count(count: int, noun: str) -> str:

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.model.effect_monitor import Watch
+from raftsim.scenario.model.explicit_outcome import TRUTH_VALUE_NOTES
 from raftsim.scenario.model.scenario_model import Step
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.steps.attempts import result_and_reason
@@ -61,6 +62,13 @@ class EvidenceRecorder:
             yield
         finally:
             self.source = outer
+
+    def note_truth_values(self) -> None:
+        """Put the failed outcomes that the test uses as booleans in the evidence, until `warn_about_truth_values`."""
+        TRUTH_VALUE_NOTES.set(self.evidence.notes)
+
+    def warn_about_truth_values(self) -> None:
+        TRUTH_VALUE_NOTES.set(None)
 
     def _add_request(self, name: str, result: str, reason: str) -> None:
         self.evidence.actions[Action(self.source, REQUEST, name)].add(result, reason)
@@ -118,5 +126,9 @@ class EvidenceRecorder:
         for action, reason in self._required_checks.items():
             if action not in actions:
                 actions[action].add(NO_EFFECT, reason)
+        if (reference := context.target.reference) is not None:
+            evidence.notes |= reference.refusals
+            if reference.skipped_replay:
+                evidence.notes["replay"] = reference.skipped_replay
         evidence.events["removal"] = context.removal_count
         return evidence

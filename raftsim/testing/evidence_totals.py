@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import warnings
 from collections import defaultdict
 from collections.abc import Iterator
@@ -17,7 +18,7 @@ class Totals:
     """`summaries` has the lines for each property that passed, once the test has ended."""
 
     def __init__(self) -> None:
-        self.summaries: list[tuple[str, str]] = []
+        self.summaries: list[tuple[str, ...]] = []
         self.evidence: defaultdict[str, Evidence] = defaultdict(Evidence)  # by class name, or "" for `@given`
         self.failed: set[str] = set()  # A test may expect the failure, and shrinking skews the counts.
 
@@ -48,6 +49,26 @@ def collecting() -> Iterator[Totals]:
         if name not in totals.failed:
             totals.summaries.append(evidence.summary())
             for gap in evidence.gaps():
-                warnings.warn(f"{name}: {gap}" if name else gap, VacuousTestWarning, stacklevel=3)
+                _warn(f"{name}: {gap.message}" if name else gap.message, is_wrong_pass=gap.is_skipped_check)
     if outer is not None:
         outer.summaries += totals.summaries
+
+
+def _warn(message: str, *, is_wrong_pass: bool) -> None:
+    """Give a warning. A filter that makes all warnings errors only fails the test if its pass is wrong."""
+    try:
+        warnings.warn(message, VacuousTestWarning, stacklevel=4)
+    except VacuousTestWarning as warning:
+        if is_wrong_pass or _is_chosen_as_error(message):
+            raise
+        caller = sys._getframe(3)
+        warnings.showwarning(warning, VacuousTestWarning, caller.f_code.co_filename, caller.f_lineno)
+
+
+def _is_chosen_as_error(message: str) -> bool:
+    """Return whether an "error" filter selects this warning by its class or its message."""
+    return any(
+        action == "error" and (pattern.match(message) if pattern else category is VacuousTestWarning)
+        for action, pattern, category, _, _ in warnings.filters
+        if issubclass(VacuousTestWarning, category)
+    )

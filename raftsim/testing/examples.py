@@ -11,10 +11,8 @@ from functools import partial
 from textwrap import indent
 from typing import Final, TypedDict
 
-from hypothesis import currently_in_test_context, event, note
+from hypothesis import event, note
 from hypothesis import strategies as st
-from hypothesis.control import cleanup
-from hypothesis.errors import HypothesisException, StopTest
 
 from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario.language.head_types import ClusterSection, Head, HeadWithMachine
@@ -22,9 +20,9 @@ from raftsim.scenario.steps.run_context import Line
 from raftsim.testing import evidence_totals
 from raftsim.testing.evidence import Evidence
 from raftsim.testing.evidence_recorder import EventCounts
+from raftsim.testing.hypothesis_versions import after_example, in_example, is_failure, lost_feature
 from raftsim.testing.tested_cluster import TestedCluster
 
-NOT_FAILURES: Final = (HypothesisException, StopTest, KeyboardInterrupt)
 _IGNORED_KEYS: Final = ("needs", "optional")
 
 
@@ -37,7 +35,7 @@ class ClusterChoices(TypedDict):
 
 
 @st.composite
-def cluster_choices(draw: st.DrawFn, /, nodes: int | None) -> ClusterChoices:
+def cluster_choices(draw: st.DrawFn, nodes: int | None) -> ClusterChoices:
     return {
         "seed": draw(st.integers(0, 1000)),
         "nodes": draw(st.sampled_from((3, 5))) if nodes is None else nodes,
@@ -83,14 +81,17 @@ def start_example(
     cluster = cluster_class._simulated(choices["seed"], _show_line, keys, [events])
     random.setstate(random_state)  # The agent tier seeds the global generator, which a strategy must not change.
     cluster._recorder.evidence.events = events.counts
-    if currently_in_test_context():
-        cleanup(partial(_end_example, cluster, test_name, sys.exception()))
+    if in_example():
+        if after_example(partial(_end_example, cluster, test_name, sys.exception())):
+            cluster._recorder.note_truth_values()
+        else:
+            evidence_totals.add_example(test_name, Evidence(notes={"end": lost_feature("nothing is counted")}))
     return cluster
 
 
 def show(text: str) -> None:
     """Add a line to the output of a failing test."""
-    if currently_in_test_context():
+    if in_example():
         note(text)
     else:
         sys.stdout.write(f"{text}\n")
@@ -104,8 +105,9 @@ def _end_example(cluster: TestedCluster, test_name: str, outer_error: BaseExcept
     error = sys.exception()
     if error is outer_error:
         evidence_totals.add_example(test_name, cluster._recorder.total())
-    elif not isinstance(error, NOT_FAILURES):
+    elif is_failure(error):
         evidence_totals.add_failure(test_name)
+    cluster._recorder.warn_about_truth_values()
     cluster.close()
 
 

@@ -1,4 +1,7 @@
-"""Orders and observes the rules of a stateful test. Hypothesis has no public interface for either."""
+"""Orders and observes the rules of a stateful test. Hypothesis has no public interface for either.
+
+Each function does without a private name that this version of Hypothesis lacks, and tells its caller.
+"""
 
 from __future__ import annotations
 
@@ -8,35 +11,31 @@ from functools import wraps
 from inspect import getmembers_static
 from typing import Any, Final
 
-from hypothesis.internal.conjecture.providers import AVAILABLE_PROVIDERS
-from hypothesis.stateful import INITIALIZE_RULE_MARKER, INVARIANT_MARKER, RULE_MARKER, RuleBasedStateMachine
+from hypothesis import stateful
+from hypothesis.stateful import RuleBasedStateMachine
 
 Function = Callable[..., Any]
 Around = Callable[[Any, Function], AbstractContextManager[None]]
 
 _IS_OBSERVED: Final = "_raftsim_is_observed"
-
-
-def independent_examples(backend: str) -> str:
-    """Return a backend that draws like Hypothesis's default, unless `backend` is already another one.
-
-    With its default backend, Hypothesis makes most examples by changing one value in an earlier example, so they repeat
-    nearly the same simulation. It doesn't do that with a backend that's registered under another name.
-    """
-    AVAILABLE_PROVIDERS["raftsim"] = AVAILABLE_PROVIDERS["hypothesis"]
-    return "raftsim" if backend == "hypothesis" else backend
+# The attributes that Hypothesis's decorators set
+_RULE: Final[str] = getattr(stateful, "RULE_MARKER", "")
+_MARKERS: Final = (_RULE, getattr(stateful, "INITIALIZE_RULE_MARKER", ""), getattr(stateful, "INVARIANT_MARKER", ""))
+CAN_RECOGNIZE_RULES: Final = all(_MARKERS)
 
 
 def is_called_by_hypothesis(value: object) -> bool:
-    return any(hasattr(value, marker) for marker in (RULE_MARKER, INITIALIZE_RULE_MARKER, INVARIANT_MARKER))
+    """Requires CAN_RECOGNIZE_RULES."""
+    return any(hasattr(value, marker) for marker in _MARKERS)
 
 
 def declared_rules(test: type[RuleBasedStateMachine]) -> list[Function]:
-    return [value for _, value in getmembers_static(test) if hasattr(value, RULE_MARKER)]
+    """Requires CAN_RECOGNIZE_RULES."""
+    return [value for _, value in getmembers_static(test) if hasattr(value, _RULE)]
 
 
 def rule_functions(machine: RuleBasedStateMachine) -> list[Function]:
-    """Return the functions of the rules and invariants, except for `@initialize` rules."""
+    """Return the functions of the rules and invariants, except for `@initialize` rules. Requires `observe_rules`."""
     return [rule.function for rule in _rules_and_invariants(machine)]
 
 
@@ -45,12 +44,19 @@ def _rules_and_invariants(machine: Any) -> list[Any]:
     return [rule for group in groups for rule in (group() if callable(group) else group)]
 
 
-def observe_rules(machine: RuleBasedStateMachine, around: Around) -> None:
-    """Run each rule and invariant inside `around(machine, function)`. Classes and instances share their rules."""
-    for rule in (*_rules_and_invariants(machine), *machine._initialize_rules_to_run):
-        if not hasattr(rule.function, _IS_OBSERVED):
-            has_target = bool(getattr(rule, "targets", ()))
-            object.__setattr__(rule, "function", _observed(rule.function, around, has_target=has_target))
+def observe_rules(machine: RuleBasedStateMachine, around: Around) -> bool:
+    """Run each rule and invariant inside `around(machine, function)`, and return whether that's possible.
+
+    Classes and instances share their rules.
+    """
+    try:
+        for rule in (*_rules_and_invariants(machine), *machine._initialize_rules_to_run):
+            if not hasattr(rule.function, _IS_OBSERVED):
+                has_target = bool(getattr(rule, "targets", ()))
+                object.__setattr__(rule, "function", _observed(rule.function, around, has_target=has_target))
+    except (AttributeError, TypeError):
+        return False
+    return True
 
 
 def _observed(function: Function, around: Around, *, has_target: bool) -> Function:
@@ -66,7 +72,7 @@ def _observed(function: Function, around: Around, *, has_target: bool) -> Functi
 
 
 class LaterInitializers:
-    """Holds back the other `@initialize` rules until the one named `first` has run."""
+    """Holds back the other `@initialize` rules until the one named `first` has run. Requires `observe_rules`."""
 
     def __init__(self, machine: RuleBasedStateMachine, first: str) -> None:
         self._due = machine._initialize_rules_to_run

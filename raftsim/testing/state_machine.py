@@ -12,7 +12,7 @@ from itertools import compress
 from pathlib import Path
 from typing import ClassVar, Final, Unpack
 
-from hypothesis import Phase, currently_in_test_context, settings
+from hypothesis import Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
@@ -27,7 +27,6 @@ from raftsim.testing.command_coverage import CommandCoverage
 from raftsim.testing.evidence import BUILT_IN
 from raftsim.testing.evidence_totals import collecting
 from raftsim.testing.examples import (
-    NOT_FAILURES,
     ClusterChoices,
     cluster_choices,
     ignored_keys,
@@ -36,12 +35,20 @@ from raftsim.testing.examples import (
     start_example,
 )
 from raftsim.testing.hypothesis_rules import (
+    CAN_RECOGNIZE_RULES,
     Function,
     LaterInitializers,
     declared_rules,
-    independent_examples,
     observe_rules,
     rule_functions,
+)
+from raftsim.testing.hypothesis_versions import (
+    HAS_INDEPENDENT_EXAMPLES,
+    in_example,
+    independent_examples,
+    is_failure,
+    lost_feature,
+    require_minimum,
 )
 from raftsim.testing.replica_invariants import watch_replicas
 from raftsim.testing.storms import KEYS, PREFIX, StormScope, generate_storm
@@ -58,7 +65,7 @@ _FINAL_CHECKS: Final = "teardown", "the final checks"
 
 
 @st.composite
-def _clusters(draw: st.DrawFn, /) -> TestedCluster:
+def _clusters(draw: st.DrawFn) -> TestedCluster:
     test: ClusterStateMachine = draw(st.runner())
     choices = draw(cluster_choices(type(test).nodes))
     # Small batches and chunks would take too long with the amount of data that a test's own code may write.
@@ -67,7 +74,7 @@ def _clusters(draw: st.DrawFn, /) -> TestedCluster:
 
 
 @st.composite
-def _storms(draw: st.DrawFn, /) -> list[Step]:
+def _storms(draw: st.DrawFn) -> list[Step]:
     test: ClusterStateMachine = draw(st.runner())
     room = (_STORM_STEPS // 2 if _has_own_data(type(test)) else _STORM_STEPS) - test._storm_step_count
     steps = generate_storm(draw(st.integers(0, 2**20)), test._storm_scope())[:room]
@@ -120,6 +127,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
+        require_minimum()
         if cls.derive_calls:
             from raftsim.testing.derived_rules import add_derived_rules  # noqa: PLC0415 - imports msgspec
 
@@ -131,7 +139,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
             phases=[phase for phase in inherited.phases if phase is not Phase.explain],
             report_multiple_bugs=False,
             stateful_step_count=_step_count(cls, inherited.stateful_step_count),
-            backend=independent_examples(inherited.backend),
+            **independent_examples(inherited),
         )
         cls._coverage = CommandCoverage(cls.__name__)
         cls.TestCase.runTest = collecting()(cls._coverage.checking(cls.TestCase.runTest))  # type: ignore[assignment]
@@ -143,8 +151,9 @@ class ClusterStateMachine(RuleBasedStateMachine):
         self._write_count = 0
         self._storm_step_count = 0
         self._outer_error = sys.exception()  # The test itself may be running in an `except` block.
-        observe_rules(self, _running)
-        self._later_initializers = LaterInitializers(self, "start_cluster")
+        self._observes_rules = observe_rules(self, _running)
+        if self._observes_rules:
+            self._later_initializers = LaterInitializers(self, "start_cluster")
 
     def cluster_for(self, variant: int = 0, **choices: Unpack[ClusterChoices]) -> TestedCluster:
         """Create the cluster for Hypothesis's choices. The steps that a failing test prints start with this call."""
@@ -154,10 +163,14 @@ class ClusterStateMachine(RuleBasedStateMachine):
         arguments = {**choices, "variant": variant} if variant else choices
         cluster._expression = f"state.cluster_for({', '.join(f'{key}={value}' for key, value in arguments.items())})"
         recorder = cluster._recorder
-        recorder.source = "teardown"  # Everything else runs inside a rule.
+        recorder.source = BUILT_IN
+        if self._observes_rules:
+            recorder.source = "teardown"  # Everything else runs inside a rule.
+            recorder.evidence.rule_runs.update({rule.__name__: 0 for rule in rule_functions(self) if _is_users(rule)})
         recorder.require_check(*_FINAL_CHECKS, "call super().teardown()")
-        recorder.evidence.rule_runs.update({rule.__name__: 0 for rule in rule_functions(self) if _is_users(rule)})
         recorder.evidence.ignored_settings.update(_ignored_settings(cls))
+        recorder.evidence.skipped_hooks.update(_skipped_hooks(cls))
+        recorder.evidence.notes |= {note: note for note in _lost_features(self)}
         watch_replicas(self, cluster)
         return cluster
 
@@ -246,14 +259,14 @@ class ClusterStateMachine(RuleBasedStateMachine):
                 self._coverage.add_example(is_idle=not self.cluster.try_step({"verify": True}))
                 self.cluster.check_expectations()
                 self.cluster._recorder.add_check(*_FINAL_CHECKS)
-                if currently_in_test_context():
+                if in_example():
                     record_events(self.cluster._recorder.total())
         finally:
             error = sys.exception()
-            if error is not self._outer_error and not isinstance(error, NOT_FAILURES):
+            if error is not self._outer_error and is_failure(error):
                 self._coverage.add_example(is_idle=False)
                 self._save()
-            if not currently_in_test_context():
+            if not in_example():
                 self.cluster.close()
 
     def _save(self) -> None:
@@ -298,22 +311,36 @@ def _step_count(test: type[ClusterStateMachine], inherited: int) -> int:
     default: int = settings.get_profile("default").stateful_step_count
     if inherited not in (default, _BUILT_IN_STEPS):
         return inherited
-    has_own_rules = any(_is_users(function) for function in declared_rules(test))
+    has_own_rules = not CAN_RECOGNIZE_RULES or any(_is_users(function) for function in declared_rules(test))
     return _BUILT_IN_STEPS if _has_storms(test) and not has_own_rules else default
 
 
 @lru_cache(maxsize=16)
 def _ignored_settings(test: type[ClusterStateMachine]) -> tuple[str, ...]:
-    messages = [*ignored_keys(test.head, test.nodes), *unused_names(test, ClusterStateMachine)]
+    messages = ignored_keys(test.head, test.nodes)
+    if CAN_RECOGNIZE_RULES:
+        messages += unused_names(test, ClusterStateMachine)
     named_settings: object = test.cluster_settings
     if not isinstance(named_settings, ClusterSettings):
         messages.append("cluster_settings has no effect, because it isn't a ClusterSettings")
-    messages += [
+    return tuple(messages)
+
+
+def _skipped_hooks(test: type[ClusterStateMachine]) -> list[str]:
+    return [
         f"{hook.__name__} never runs, because it's a coroutine or a generator"
         for hook in (test.set_up, test.check_final_state)
         if iscoroutinefunction(hook) or isgeneratorfunction(hook)
     ]
-    return tuple(messages)
+
+
+def _lost_features(test: ClusterStateMachine) -> Iterator[str]:
+    if not HAS_INDEPENDENT_EXAMPLES:
+        yield lost_feature("many examples are variations of earlier ones")
+    if not CAN_RECOGNIZE_RULES:
+        yield lost_feature("misspelled settings and hooks aren't detected")
+    if not test._observes_rules:
+        yield lost_feature("your rules are counted as built-in, and an @initialize rule may run before start_cluster")
 
 
 def _is_users(function: Function) -> bool:
@@ -323,9 +350,11 @@ def _is_users(function: Function) -> bool:
 @contextmanager
 def _running(test: object, function: Function) -> Iterator[None]:
     """Attribute the block's requests and faults to a rule. A mixin's rule may also run in other tests."""
-    if isinstance(test, ClusterStateMachine):
-        test._later_initializers.note_start(function)
-    if not isinstance(test, ClusterStateMachine) or not hasattr(test, "cluster"):
+    if not isinstance(test, ClusterStateMachine) or not test._observes_rules:
+        yield
+        return
+    test._later_initializers.note_start(function)
+    if not hasattr(test, "cluster"):
         yield
         return
     recorder, name = test.cluster._recorder, function.__name__

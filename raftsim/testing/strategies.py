@@ -67,7 +67,7 @@ def membership_changes() -> st.SearchStrategy[Step]:
 
 
 @st.composite
-def faults(draw: st.DrawFn, /, most: int = MAX_STEPS, *, membership: bool = False) -> list[Step]:
+def faults(draw: st.DrawFn, most: int = MAX_STEPS, *, membership: bool = False) -> list[Step]:
     """Generate lists of steps that inject or clear server, link, disk, and clock faults, or let time pass.
 
     These faults never make a disk lose data. Failing lists shrink to be as short as possible. With `membership`, the
@@ -82,7 +82,6 @@ def faults(draw: st.DrawFn, /, most: int = MAX_STEPS, *, membership: bool = Fals
 @st.composite
 def clusters(
     draw: st.DrawFn,
-    /,
     machine: str | MachineFactory = "",
     nodes: int | None = None,
     *,

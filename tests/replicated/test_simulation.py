@@ -49,6 +49,14 @@ def test_outcomes(tier):
     assert last.unwrap() == 80
 
 
+def test_run_reports_an_exception_in_a_query():
+    lines = []
+    with Cluster.simulated(machine=Bank, on_output=lines.append) as cluster:
+        cluster.wait_for_leader()
+        cluster.call(Bank.balance, "nobody")
+    assert any(line.text.startswith("warning:") and "KeyError: 'nobody'" in line.text for line in lines)
+
+
 @pytest.mark.parametrize("tier", ["protocol", "agent"])
 @pytest.mark.parametrize(
     ("machine", "calls", "message"),

@@ -54,6 +54,12 @@ def test_failed_request_does_not_pass_silently(cluster, fault, kind):
         assert caught[0].filename == __file__
 
 
+@pytest.mark.filterwarnings("error")
+def test_optional_outcome_may_be_a_condition(cluster):
+    for last in (cluster.write("a", "b"), cluster.add_peer()):
+        assert (last.kind if last else None) == "ok"
+
+
 def test_outcome_compares_and_prints_as_its_public_class(cluster):
     cluster.kill("all")
     outcome, expected = cluster.write("a", "b"), Outcome("refused", reason="no servers are running")

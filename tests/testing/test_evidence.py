@@ -1,15 +1,17 @@
 """A passing property test says what it did, and warns about each part that had no effect."""
 
 import re
+import warnings
 
 import pytest
 from hypothesis import Phase, assume, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, invariant, precondition, rule
 
-from raftsim.scenario import Ended, RequestFailed
+from raftsim.scenario import Cluster, Ended, RequestFailed
 from raftsim.testing import ClusterSettings, ClusterStateMachine, VacuousTestWarning, clusters
 from raftsim.testing.evidence_totals import collecting
+from tests.replicated.banks import Bank
 
 SHORT = {"max_examples": 4, "phases": [Phase.generate], "derandomize": True, "database": None}
 
@@ -77,6 +79,69 @@ CUT_POWER = {"disk": {"node": "leader", "cut_power": 10}}
 )
 def test_action_without_an_effect_gets_a_warning(action, message):
     assert re.match(f"Subject: act: {message}", warning_of(with_rule(action)))
+
+
+def refused_write(cluster):
+    return cluster.write("a:", "b")
+
+
+def test_filter_for_all_warnings_only_shows_a_gap_that_may_be_intended():
+    with warnings.catch_warnings(record=True) as shown:
+        warnings.resetwarnings()
+        warnings.simplefilter("error")
+        run(with_rule(refused_write, servers=5))
+    assert [warning.category for warning in shown] == [VacuousTestWarning] * 2
+
+
+@pytest.mark.parametrize("selection", [{"category": VacuousTestWarning}, {"message": ".*never succeeded"}])
+def test_filter_that_selects_the_warning_makes_it_an_error(selection):
+    with warnings.catch_warnings():
+        warnings.resetwarnings()
+        warnings.filterwarnings("error", **selection)
+        warnings.simplefilter("error")
+        with pytest.raises(VacuousTestWarning, match="never succeeded"):
+            run(with_rule(refused_write))
+
+
+@pytest.mark.parametrize("attributes", [{"teardown": lambda _: None}, {"check_final_state": lambda _: (yield)}])
+def test_filter_for_all_warnings_fails_a_skipped_check(attributes):
+    with warnings.catch_warnings():
+        warnings.resetwarnings()
+        warnings.simplefilter("error")
+        with pytest.raises(VacuousTestWarning, match=r"never r[au]n"):
+            run(with_rule(lambda _: None, **attributes))
+
+
+@pytest.mark.parametrize("mutant", ["", "half-is-enough"])
+def test_failed_outcome_as_a_boolean_is_a_note(mutant):
+    def action(cluster):
+        assert cluster.write("a", "b")
+        assert refused_write(cluster)
+
+    [note] = run(with_rule(action, mutant=mutant))[2:]
+    assert re.match(rf"note: test_evidence.py:{action.__code__.co_firstlineno + 2}: .*is refused", note)
+    with Cluster.simulated() as cluster, pytest.warns(VacuousTestWarning):
+        assert refused_write(cluster)
+
+
+@pytest.mark.parametrize("tier", ["protocol", "agent"])
+def test_exception_in_a_query_is_a_note(tier):
+    def action(cluster):
+        cluster.call(Bank.transfer, "bob", "c", 1)
+        cluster.call(Bank.balance, "c")
+        cluster.call(Bank.balance, 1)  # An invalid argument is the caller's mistake.
+        cluster.call(Bank.balance, "nobody")
+
+    [note] = run(with_rule(action, machine=Bank, tier=tier))[2:]
+    assert "query raised KeyError: 'nobody' (Bank.balance at banks.py:" in note
+
+
+def test_skipped_replay_is_a_note():
+    class LocalBank(Bank):
+        pass
+
+    [note] = run(with_rule(lambda cluster: cluster.call(Bank.transfer, "bob", "c", 1), machine=LocalBank))[2:]
+    assert "hash seed wasn't checked" in note
 
 
 def test_other_faults_do_not_hide_one_that_is_never_possible():

@@ -1,22 +1,32 @@
-"""Warn when a program uses an outcome as a boolean, which is true even if the request failed."""
+"""Warn when a program uses a failed request's outcome as a boolean, because every outcome is true."""
 
 from __future__ import annotations
 
+import os
+import sys
 import warnings
+from contextvars import ContextVar
 from dataclasses import fields
-from typing import Any, Self
+from typing import Any, Final, Self
 
 from raftsim.base.errors import VacuousTestWarning
-from raftsim.server.requests import Outcome
+from raftsim.server.requests import OK, Outcome
+
+# A property test's notes, by subject. Some of its requests are meant to fail, so it gets a note instead of a warning.
+TRUTH_VALUE_NOTES: Final[ContextVar[dict[str, str] | None]] = ContextVar("truth_value_notes", default=None)
 
 
 def warn_about_truth_value(kind: str) -> None:
     """Call this directly from `__bool__`, so that the warning points to the user's line."""
-    warnings.warn(
-        f"an outcome is always true, even if the request failed (this one is {kind}). Use .ok or .unwrap()",
-        VacuousTestWarning,
-        stacklevel=3,
-    )
+    if kind == OK:
+        return
+    message = f"an outcome is always true, even if the request failed (this one is {kind}). Use .ok or .unwrap()"
+    if (notes := TRUTH_VALUE_NOTES.get()) is None:
+        warnings.warn(message, VacuousTestWarning, stacklevel=3)
+    else:
+        caller = sys._getframe(2)
+        location = f"{os.path.basename(caller.f_code.co_filename)}:{caller.f_lineno}"
+        notes.setdefault(location, f"{location}: {message}")
 
 
 class ExplicitOutcome(Outcome):  # noqa: PLW1641 - outcomes are mutable

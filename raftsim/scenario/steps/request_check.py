@@ -18,6 +18,9 @@ def check_hash_seeds(context: RunContext) -> None:
 
 def check_requests(context: RunContext) -> None:
     """Raise Ended if the steps' reads contradict the writes."""
+    if (reference := context.target.reference) is not None:
+        for note in reference.refusals.values():
+            context.say(f"warning: {note}")
     if context.target.samples is not None:
         check_hash_seeds(context)
         return  # The simulator has already compared a custom state machine's responses with a reference machine's.
