@@ -11,6 +11,7 @@ from raftsim.base.log_markers import STARTING
 from raftsim.network.addresses import join_address
 
 STARTED: Final = "==> raftsim agent started! Log data will stream in below:"
+_NOMAD_STARTED: Final = "==> Nomad agent started! Log data will stream in below:"
 _KEY_WIDTH = 18
 
 
@@ -39,4 +40,5 @@ def summary(config: AgentConfig, server_id: str) -> str:
         "Version": __version__,
     }
     lines = [f"    {key:>{_KEY_WIDTH}}: {value}" for key, value in sorted(settings.items())]
-    return "\n".join(["==> raftsim agent configuration:", "", *lines, "", STARTED, ""])
+    started = [_NOMAD_STARTED, STARTED] if config.nomad else [STARTED]
+    return "\n".join(["==> raftsim agent configuration:", "", *lines, "", *started, ""])

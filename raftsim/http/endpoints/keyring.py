@@ -160,11 +160,11 @@ def _sorted_modify_times(variables: VariableList) -> Slices[list[int]]:
 
 
 def _keyring(policy: PolicyData | None, info: ServerInfo) -> Keyring:
-    return Keyring.initial(_initial_key_id(info)) if policy is None else Keyring.stored(policy)
+    return Keyring.initial(initial_key_id(info.cluster_id)) if policy is None else Keyring.stored(policy)
 
 
-def _initial_key_id(info: ServerInfo) -> str:
-    return str(uuid.uuid5(uuid.NAMESPACE_OID, info.cluster_id))
+def initial_key_id(cluster_id: str) -> str:
+    return str(uuid.uuid5(uuid.NAMESPACE_OID, cluster_id))
 
 
 def _render(key: RootKey) -> dict[str, Any]:
@@ -181,7 +181,7 @@ def _render(key: RootKey) -> dict[str, Any]:
 
 def _public_key(key: RootKey, info: ServerInfo) -> dict[str, str]:
     """Return a well-formed RSA key. Its modulus is a hash, so there's no matching private key."""
-    seed = info.cluster_id if key.id == _initial_key_id(info) else key.id  # as published by earlier releases
+    seed = info.cluster_id if key.id == initial_key_id(info.cluster_id) else key.id  # as published by earlier releases
     modulus_bytes = bytearray(shake_256(seed.encode()).digest(_KEY_BYTES))
     modulus_bytes[0] |= 0x80  # Make the modulus full-length and odd, like any product of two large primes.
     modulus_bytes[-1] |= 1

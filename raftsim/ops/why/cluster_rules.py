@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from shlex import quote
 
+from raftsim.base.phrases import listed
 from raftsim.ops.why import repair_steps
 from raftsim.ops.why.case import Case, keys_of
 from raftsim.ops.why.evidence import own_view
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
 from raftsim.ops.why.reliability import Risk
-from raftsim.ops.why.server_state import CANNOT_VOTE, State
+from raftsim.ops.why.server_state import CANNOT_VOTE, WORKING, State
 from raftsim.products.observation import Reachability, Source
 
 
@@ -236,9 +237,22 @@ def _unusable_addresses(case: Case) -> Iterator[Finding]:
 def membership_advice(case: Case) -> Iterator[Step]:
     """Suggest improvements to a membership that works as it is."""
     cluster = case.cluster
+    yield from _shared_names(case)
     for server in cluster.in_state([State.FOLLOWER]):
         if server.member.voter is False and case.product.promote_by_id:
             command = case.product.promote_by_id.format(id=quote(server.member.id))
             yield Step(f"{case.name(server)} is a non-voter. To promote it, run", command)
     if len(cluster.voters) == len(cluster.members) == 2 and cluster.is_fully_verified:
         yield Step("To tolerate a failure, add a third voter, or bring back one that was removed")
+
+
+def _shared_names(case: Case) -> Iterator[Step]:
+    addresses: dict[str, list[str]] = {}
+    for server in case.cluster.in_state([*WORKING, State.LEADERLESS, State.LAGGING, State.STALLED, State.DISCONNECTED]):
+        addresses.setdefault(server.member.name, []).append(server.member.address or server.key)
+    for name, shared in addresses.items():
+        if name and len(shared) > 1:
+            yield Step(
+                f"Warning: the servers at {listed(sorted(shared))} share the name {name}, so commands can't tell them "
+                "apart by name. Give each server a unique name"
+            )

@@ -77,6 +77,12 @@ def test_agent_starts_the_way_test_suites_expect(nomad: str, tmp_path: Path) -> 
         output, _ = agent.communicate(timeout=PATIENCE_S)
     assert agent.returncode == 1  # like Nomad, unless leave_on_interrupt is set
     assert "of_the_future: unknown key" in output
+    for line in (
+        "==> Nomad agent started!",
+        "==> raftsim agent started!",
+        "[INFO]  nomad: cluster leadership acquired",
+    ):
+        assert output.count(line) == 1
 
 
 def _serves(port: int) -> bool:
