@@ -9,7 +9,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.config import AgentConfig
 from raftsim.agent.server_files import read_file
 from raftsim.http.go_values import parse_uint
-from raftsim.machine.acl_permissions import KeyringCache
+from raftsim.machine.acl_permissions import GrantsCache
 from raftsim.server.storage.file_system import FileSystem
 
 RESET_FILE: Final = "acl-bootstrap-reset"  # in the server subdirectory of the data directory
@@ -23,7 +23,7 @@ class Acl:
         self.owner = config.owner
         self.min_ttl_ns = round(config.acl_min_ttl_s * 1e9)
         self.max_ttl_ns = round(config.acl_max_ttl_s * 1e9)
-        self.keyring_cache: KeyringCache = {}
+        self.grants_cache: GrantsCache = {}
         self._path = config.server_dir / RESET_FILE
         self._files = files
 

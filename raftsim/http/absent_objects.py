@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 ENTERPRISE: Final = "Nomad Enterprise only endpoint"
+_POOL_TTL_S: Final = 24 * 3600
 _READ_COMMANDS: Final = ("", "get", "info", "inspect", "list", "policy", "status")
 
 
@@ -23,6 +24,9 @@ class AbsentKind:
     item_paths: tuple[str, ...] = ()
     singular: str = ""  # the singular noun that Nomad uses in error messages
     empty_message: str = ""  # what the Nomad command prints when the list is empty
+    # The commands that print an empty list with -json or -t. Nomad's others print `empty_message` regardless.
+    json_commands: tuple[str, ...] = ()
+    empty_is_hint: bool = False  # with -json or -t, `empty_message` goes to stderr
     not_found_message: str = ""  # what the Nomad command prints for an unknown name, with {} as the placeholder
     # Descriptions of the objects that every Nomad cluster has, keyed by name.
     built_in: Mapping[str, str] = field(default_factory=dict)
@@ -42,6 +46,8 @@ class CommandResult(NamedTuple):
     message: str
     exit_code: int
     only_on_raftsim: bool  # the message is accurate for raftsim, but may be wrong for a real Nomad cluster
+    document: Any = None  # what -json and -t format, or None if they have no effect
+    is_hint: bool = False  # with -json or -t, the message goes to stderr
 
 
 ABSENT: Final = (
@@ -52,6 +58,7 @@ ABSENT: Final = (
         item_paths=("job/", "jobs/parse", "validate/job"),
         singular="job",
         empty_message="No running jobs",
+        json_commands=("job inspect", "inspect"),
         not_found_message='No job(s) with prefix or ID "{}" found',
         list_accepts_writes=True,
     ),
@@ -62,6 +69,7 @@ ABSENT: Final = (
         item_paths=("evaluation/", "evaluations/count"),
         singular="eval",
         empty_message="No evals found",
+        json_commands=("eval list",),
         not_found_message='No evaluation(s) with prefix or id "{}" found',
         has_uuids=True,
     ),
@@ -72,6 +80,7 @@ ABSENT: Final = (
         item_paths=("deployment/",),
         singular="deployment",
         empty_message="No deployments found",
+        json_commands=("deployment list",),
         not_found_message='Error retrieving deployment: Deployment ID "{}" matched no deployments',
         has_uuids=True,
     ),
@@ -81,6 +90,7 @@ ABSENT: Final = (
         list_paths=("allocations",),
         item_paths=("allocation/", "client/allocation/", "client/fs/"),
         singular="alloc",
+        json_commands=("alloc status",),
         not_found_message='No allocation(s) with prefix or id "{}" found',
         has_uuids=True,
     ),
@@ -101,6 +111,7 @@ ABSENT: Final = (
         item_paths=("plugin/",),
         singular="plugin",
         empty_message="Container Storage Interface\nNo CSI plugins",
+        empty_is_hint=True,
         not_found_message='Error listing plugins: no plugins with prefix or ID "{}" found',
     ),
     AbsentKind(
@@ -110,6 +121,7 @@ ABSENT: Final = (
         item_paths=("volume/", "volumes/external", "volumes/snapshot"),
         singular="volume",
         empty_message="Dynamic Host Volumes\nNo dynamic host volumes\n\nContainer Storage Interface\nNo CSI volumes",
+        empty_is_hint=True,
         not_found_message='Error listing volumes: no volumes with prefix or ID "{}" found',
     ),
     AbsentKind(
@@ -129,6 +141,7 @@ ABSENT: Final = (
         item_paths=("node/", "client/"),
         singular="node",
         empty_message="No nodes registered",
+        json_commands=("node status",),
         not_found_message='No node(s) with prefix "{}" found',
         has_uuids=True,
     ),
@@ -139,6 +152,7 @@ ABSENT: Final = (
         item_paths=("scaling/policy/",),
         singular="policy",
         empty_message="No policies found",
+        json_commands=("scaling policy list", "scaling policy info"),
         index=1,
     ),
     AbsentKind(
@@ -148,6 +162,7 @@ ABSENT: Final = (
         item_paths=("acl/auth-method", "acl/auth-method/", "acl/oidc/", "acl/login"),
         singular="ACL auth-method",
         empty_message="No ACL auth methods found",
+        json_commands=("acl auth-method list",),
         index=1,
     ),
     AbsentKind(
@@ -157,6 +172,7 @@ ABSENT: Final = (
         item_paths=("acl/binding-rule", "acl/binding-rule/"),
         singular="ACL binding rule",
         empty_message="No ACL binding rules found",
+        json_commands=("acl binding-rule list",),
         index=1,
     ),
     AbsentKind(
@@ -200,24 +216,48 @@ ABSENT: Final = (
 )
 
 
-def nomad_command(words: Sequence[str]) -> CommandResult | None:
-    """Return the result of an unsupported Nomad command, or None if `words` isn't a Nomad command."""
+def node_pool(name: str, description: str) -> dict[str, Any]:
+    """Return a built-in node pool as the API shows it."""
+    empty = dict.fromkeys(("Hash", "Meta", "SchedulerConfiguration"))
+    indexes = {"CreateIndex": 1, "ModifyIndex": 1}
+    return {**empty, **indexes, "Description": description, "Name": name, "NodeIdentityTTL": _POOL_TTL_S * 10**9}
+
+
+def nomad_command(words: Sequence[str], *, formatted: bool = False) -> CommandResult | None:
+    """Return the result of an unsupported Nomad command, or None if `words` isn't a Nomad command.
+
+    `formatted` is set if the command has -json or -t.
+    """
     line = " ".join(words)
     for kind in ABSENT:
         for command in kind.commands:
             if f"{line} ".startswith(f"{command} "):
+                if formatted and " ".join(word for word in words if not word.startswith("-")) in kind.json_commands:
+                    return CommandResult("", exit_code=0, only_on_raftsim=True, document=[])
                 return _result(kind, line.removeprefix(command).split())
     return None
+
+
+def _printed_pool(name: str, description: str) -> dict[str, Any]:
+    pool = node_pool(name, description) | {"NodeIdentityTTL": f"{_POOL_TTL_S // 3600}h0m0s"}
+    del pool["Hash"]
+    return pool
 
 
 def _result(kind: AbsentKind, rest: list[str]) -> CommandResult:
     arguments = [word for word in rest if not word.startswith("-")]
     names = [word for word in arguments if word not in _READ_COMMANDS]
-    if not names and kind.built_in:
+    pools = {name: _printed_pool(name, description) for name, description in kind.built_in.items()}
+    if not names and pools:
         rows = [f"{name:9}{description}" for name, description in kind.built_in.items()]
-        return CommandResult("\n".join(["Name     Description", *rows]), exit_code=0, only_on_raftsim=True)
+        return CommandResult(
+            "\n".join(["Name     Description", *rows]), exit_code=0, only_on_raftsim=True, document=[*pools.values()]
+        )
+    if arguments[:1] == ["info"] and len(names) == 1 and (pool := pools.get(names[0])):
+        text = f"Name        = {pool['Name']}\nDescription = {pool['Description']}"
+        return CommandResult(text, exit_code=0, only_on_raftsim=True, document=pool)
     if not names and kind.empty_message:
-        return CommandResult(kind.empty_message, exit_code=0, only_on_raftsim=True)
+        return CommandResult(kind.empty_message, exit_code=0, only_on_raftsim=True, is_hint=kind.empty_is_hint)
     only_reads = names != arguments or not arguments
     if kind.not_found_message and len(names) <= 1 and only_reads:
         name = names[0] if names else ""

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from urllib.parse import quote
 
 from raftsim.http import acl_requirements as needs
+from raftsim.http.absent_requirements import requirement_for
 from raftsim.http.acl_requirements import Requirement
 from raftsim.http.authorization import guarded
 from raftsim.http.cors import with_cors
@@ -109,10 +110,7 @@ ROUTES: Final[dict[str, Route]] = {  # a path with a trailing slash matches its 
     "/v1/status/peers": Route("GET", needs.NO_TOKEN, status.peers),
     "/v1/system/gc": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.no_op),
     "/v1/system/reconcile/summaries": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.no_op),
-    **{
-        path: Route("", needs.NODE_READ if path == "/v1/nodes" else needs.MANAGEMENT_ONLY, handler)
-        for path, handler in nomad_stubs.absent_routes()
-    },
+    **{path: Route("", requirement_for(path), handler) for path, handler in nomad_stubs.absent_routes()},
 }
 # The methods that are allowed in cross-origin requests (CORS).
 _CORS_METHODS: Final = {"/v1/vars": ("HEAD", "GET"), variables.PREFIX: ("HEAD", "GET", "PUT", "DELETE")}

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from ssl import SSLContext
 from typing import TYPE_CHECKING, Any, Protocol
 
-from raftsim.machine.acl_permissions import KeyringCache
+from raftsim.machine.acl_permissions import GrantsCache
 from raftsim.network.file_budget import Share
 from raftsim.network.remote_log import LogTap
 from raftsim.network.resolver import Resolver
@@ -31,7 +31,7 @@ class AclInfo(Protocol):
         """
 
     @property
-    def keyring_cache(self) -> KeyringCache:
+    def grants_cache(self) -> GrantsCache:
         """What this server has parsed. A global cache would make a simulated run depend on earlier runs."""
 
     @property

@@ -30,17 +30,19 @@ from raftsim.machine.acl_policy import (
     LIST,
     READ,
     WRITE,
+    Grants,
     Rules,
-    keyring_capabilities,
+    grants_in,
 )
 from raftsim.machine.base import Slices
 
 _STAR: Final = "*"
+ANY_NAME: Final = _STAR
 _SLASH: Final = "/"
 _SLICE_CHARS: Final = 8192  # roughly how many characters of globs and names one slice compares
 _CACHED_POLICIES: Final = 2048  # twice as many as a cluster can store
 
-KeyringCache = dict[bytes, tuple[str, ...]]  # keyring capabilities, by the digest of a policy's text
+GrantsCache = dict[bytes, Grants]  # by the digest of a policy's text
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +52,7 @@ class Access:
     `accessor` is the token's accessor ID, or "" if there's no token. `policies` maps each policy's name to its rules.
     `expires_ns` is the token's expiration time in Unix nanoseconds, or 0 if it never expires. `missing` lists the
     token's policies that don't exist yet. `as_of` is the index of the last token or policy change that these
-    permissions reflect. `texts` holds the policies' source, and `keyring_cache` lets a server parse each text once.
+    permissions reflect. `texts` holds the policies' source, and `grants_cache` lets a server parse each text once.
     """
 
     management: bool = False
@@ -60,7 +62,7 @@ class Access:
     missing: Sequence[str] = field(default=(), compare=False)
     as_of: int = field(default=0, compare=False)
     texts: Sequence[str] = field(default=(), compare=False)
-    keyring_cache: KeyringCache = field(default_factory=dict, compare=False, repr=False)
+    grants_cache: GrantsCache = field(default_factory=dict, compare=False, repr=False)
 
     def agent(self, level: str) -> bool:
         return self._level("agent", level)
@@ -87,9 +89,31 @@ class Access:
         if capability in KEYRING_CAPABILITIES:
             for text in self.texts:
                 yield
-                granted.update((yield from self._keyring_capabilities(text)))
+                blocks = (yield from self._grants(text)).get("operator", []) if "keyring-" in text else []
+                granted.update(name for _, names in blocks for name in names if name in KEYRING_CAPABILITIES)
         denied = any(rules["operator"] == DENY for rules in self.policies.values())
         return capability in granted and DENY not in granted and not denied
+
+    def capabilities(self, kind: str, name: str = "") -> Slices[set[str]]:
+        """Return what the policies grant on a namespace, a node pool, or plugins. This ignores `management`.
+
+        Only the closest matching label applies. `ANY_NAME` returns what's granted on at least one name.
+        """
+        by_label: dict[str, set[str]] = {}
+        compared = 0
+        for text in self.texts:
+            yield
+            for label, granted in (yield from self._grants(text)).get(kind, []) if kind in text else []:
+                if name == ANY_NAME or _matches(label, name):
+                    by_label.setdefault(label, set()).update(granted)
+                compared += len(label) + len(name)
+                if compared > _SLICE_CHARS:
+                    compared = 0
+                    yield
+        labels = list(by_label)
+        if name != ANY_NAME and labels:
+            labels = [max(labels, key=lambda label: (label == name, len(label) - label.count(_STAR), label))]
+        return {granted for label in labels if DENY not in by_label[label] for granted in by_label[label]}
 
     def variable(self, namespace: str, path: str, capability: str) -> Slices[bool]:
         """Return whether the token has `capability` on a variable. `read` implies `list`."""
@@ -113,14 +137,14 @@ class Access:
                     yield
         return False
 
-    def _keyring_capabilities(self, text: str) -> Slices[tuple[str, ...]]:
-        cache = self.keyring_cache
+    def _grants(self, text: str) -> Slices[Grants]:
+        cache = self.grants_cache
         key = sha256(text.encode()).digest()
         if key not in cache:
-            capabilities = yield from keyring_capabilities(text)
+            grants = yield from grants_in(text)
             if len(cache) >= _CACHED_POLICIES:
                 cache.clear()
-            cache[key] = capabilities
+            cache[key] = grants
         return cache[key]
 
     def _level(self, kind: str, level: str) -> bool:

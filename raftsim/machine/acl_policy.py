@@ -32,6 +32,7 @@ MAX_DEPTH: Final = 16
 
 
 Rules = dict[str, Any]
+Grants = dict[str, list[tuple[str, frozenset[str]]]]  # each block's label and capabilities, by the kind of block
 
 READ: Final = "read"
 WRITE: Final = "write"
@@ -169,14 +170,20 @@ def read_rules_in_slices(text: str) -> Slices[Rules]:
     return rules
 
 
-def keyring_capabilities(text: str) -> Slices[tuple[str, ...]]:
-    """Return the keyring capabilities in a stored policy's text.
+def grants_in(text: str) -> Slices[Grants]:
+    """Return the capabilities in a stored policy's text, including those that a `policy` key stands for.
 
-    The replicated rules omit those capabilities, because earlier releases would reject the command.
+    The replicated rules omit most capabilities, because earlier releases would reject the command.
     """
-    document = (yield from rules_json(text)) if "keyring-" in text else None
-    operator = (document or {}).get("Operator") or {}
-    return tuple(name for name in operator.get("Capabilities") or () if name in KEYRING_CAPABILITIES)
+    document = (yield from rules_json(text)) or {}
+    grants: Grants = {}
+    for key, kind in _KINDS.items():
+        value = document.get(kind.json) or []
+        for block in value if isinstance(value, list) else [value]:
+            granted = [block["Policy"]] if kind.level else block["Capabilities"] or []
+            grants.setdefault(key, []).append((block.get("Name", ""), frozenset(granted)))
+            yield
+    return grants
 
 
 def parse_rules(text: str) -> Slices[Block]:

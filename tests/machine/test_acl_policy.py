@@ -12,8 +12,8 @@ from raftsim.machine.acl_permissions import Access
 from raftsim.machine.acl_policy import (
     MAX_RULES_BYTES,
     InvalidRules,
+    grants_in,
     is_rules,
-    keyring_capabilities,
     read_rules,
     rules_json,
 )
@@ -414,4 +414,6 @@ def test_invalid_stored_rules_have_no_json_form(text: str) -> None:
     ],
 )
 def test_keyring_capabilities_come_from_the_operator_block(text: str, expected: list[str]) -> None:
-    assert [*read_rules(text)["operator_capabilities"], *run_to_completion(keyring_capabilities(text))] == expected
+    blocks = run_to_completion(grants_in(text)).get("operator", [])
+    keyring = sorted(name for _, names in blocks for name in names if name.startswith("keyring-"))
+    assert [*read_rules(text)["operator_capabilities"], *keyring] == expected

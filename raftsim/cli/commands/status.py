@@ -10,6 +10,8 @@ from raftsim.api_client.client import Client, reported
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.http.absent_objects import nomad_command
 from raftsim.http.go_values import quote
 
@@ -36,17 +38,20 @@ def status(client: Client, *, identifier: str) -> None:
 
 @command("absent", context_settings={"ignore_unknown_options": True})
 @click.argument("words", nargs=-1)
+@document_options("Output the result as JSON.")
 @with_client(namespace=True)
-def absent(client: Client, *, words: tuple[str, ...]) -> None:
+def absent(client: Client, *, words: tuple[str, ...], form: OutputFormat | None) -> None:
     """Handle a Nomad command for objects that don't exist in raftsim."""
-    reply = nomad_command(words)
-    assert reply is not None, words
-    text, code, raftsim_only = reply
-    if raftsim_only:
+    result = nomad_command(words, formatted=form is not None)
+    assert result is not None, words
+    if result.only_on_raftsim:
         _require_raftsim(client, words[0])
-    if code:
-        raise Failure(text)
-    print(text)
+    if result.exit_code:
+        raise Failure(result.message)
+    if form and result.document is not None:
+        form.show(result.document)
+    else:
+        print(result.message, file=sys.stderr if form and result.is_hint else sys.stdout)
 
 
 def _require_raftsim(client: Client, objects: str) -> None:

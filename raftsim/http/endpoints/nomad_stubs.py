@@ -9,10 +9,10 @@ import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
 from raftsim.http import request_response
-from raftsim.http.absent_objects import ABSENT, ENTERPRISE, AbsentKind
+from raftsim.http.absent_objects import ABSENT, ENTERPRISE, AbsentKind, node_pool
 from raftsim.http.blocking_queries import blocking_query
 from raftsim.http.endpoints.acl_common import require_acl
 from raftsim.http.errors import HttpError
@@ -20,11 +20,14 @@ from raftsim.http.filters.expressions import Fields
 from raftsim.http.filters.request_filter import RequestFilter
 from raftsim.http.go_json import decode_body, json_response
 from raftsim.http.go_values import MAX_INT64
-from raftsim.http.node_requests import Steps, node_handler
+from raftsim.http.node_requests import Steps, computed, node_handler
 from raftsim.http.notes import NOTE
 from raftsim.http.params import check_region, consistency_headers, regional_params, require_method
 from raftsim.http.request_response import HandlerResult, HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
+from raftsim.machine.acl_permissions import Access
+from raftsim.machine.acl_policy import READ
+from raftsim.machine.base import Slices
 from raftsim.server.requests import ReadMembership
 
 _SEARCH_NOTE: Final = "Searches never match. To find variables or namespaces, list them with the prefix parameter."
@@ -59,7 +62,10 @@ def _list(kind: AbsentKind, request: HttpRequest, info: ServerInfo) -> Steps:
         problem = f"Invalid UUID: encoding/hex: invalid byte: U+{ord(non_hex[0]):04X} '{non_hex[0]}'"
         raise HttpError(500, f"{kind.singular} lookup failed: index error: {problem}")
     yield blocking_query(("acl-bootstrap",), replace(params, index=MAX_INT64 if params.index else 0))
-    rows = [_pool(name, text) for name, text in kind.built_in.items() if name.startswith(params.prefix)]
+    names = [name for name in kind.built_in if name.startswith(params.prefix)]
+    if names:
+        names = yield from computed(_readable_pools(names, request.access))
+    rows = [node_pool(name, kind.built_in[name]) for name in names]
     return json_response(request, rows, consistency_headers(kind.index, params, info))
 
 
@@ -74,7 +80,7 @@ def _item(kind: AbsentKind, request: HttpRequest, info: ServerInfo) -> Steps:
     if len(parents) > 3 and any(name in other.list_paths for other in ABSENT):  # e.g., /v1/job/ID/allocations
         return json_response(request, [], headers)
     if name in kind.built_in:
-        return json_response(request, _pool(name, kind.built_in[name]), headers)
+        return json_response(request, node_pool(name, kind.built_in[name]), headers)
     return request_response.text_response(404, f"{kind.singular} not found", headers)
 
 
@@ -85,10 +91,12 @@ def _unsupported_error(kind: AbsentKind, request: HttpRequest) -> HttpError:
     return HttpError(501, kind.reason)
 
 
-def _pool(name: str, description: str) -> dict[str, Any]:
-    empty = dict.fromkeys(("Hash", "Meta", "SchedulerConfiguration"))
-    indexes = {"CreateIndex": 1, "ModifyIndex": 1}
-    return {**empty, **indexes, "Description": description, "Name": name, "NodeIdentityTTL": 24 * 3600 * 10**9}
+def _readable_pools(names: list[str], access: Access) -> Slices[list[str]]:
+    readable = []
+    for name in names:
+        if access.management or READ in (yield from access.capabilities("node_pool", name)):
+            readable.append(name)  # noqa: PERF401 - a comprehension can't yield
+    return readable
 
 
 @node_handler

@@ -17,7 +17,7 @@ from raftsim.agent.config import AgentConfig, load
 from raftsim.agent.config_document import api_settings, document
 from raftsim.agent.metrics import status_gauges
 from raftsim.http.server_interface import AclInfo, ApiSettings, OtherRegion
-from raftsim.machine.acl_permissions import KeyringCache
+from raftsim.machine.acl_permissions import GrantsCache
 from raftsim.network.addresses import endpoint
 from raftsim.network.remote_log import WINDOW_S, LogRequest, LogTap
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
@@ -62,7 +62,7 @@ class SimAcl:
     max_ttl_ns = 24 * 3600 * 10**9
 
     def __init__(self, reset_index: int = 0) -> None:
-        self.keyring_cache: KeyringCache = {}
+        self.grants_cache: GrantsCache = {}
         self._reset_index = reset_index
 
     def reset_index(self) -> int:

@@ -137,6 +137,46 @@ def test_unsupported_resource_commands(stub: Stub, line: str, code: int, expecte
     assert (found.code, (found.err if code else found.out)[: len(expected)]) == (code, expected)
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        "node status",
+        "node status -verbose",
+        "job inspect",
+        "inspect",
+        "eval list",
+        "deployment list",
+        "alloc status",
+        "scaling policy list",
+        "scaling policy info",
+        "acl auth-method list",
+        "acl binding-rule list",
+    ],
+)
+def test_empty_lists_are_formatted(stub: Stub, line: str) -> None:
+    stub.on("GET", "/v1/status/leader", '"127.0.0.1:4647"')
+    assert run(*line.split(), "-json", NOMAD_ADDR=stub.address) == (0, "[]\n", "")
+    assert run(*line.split(), "-t", "{{len .}}", NOMAD_ADDR=stub.address) == (0, "0\n", "")
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("job status -json", (0, "No running jobs\n", "")),
+        ("job status -t {{.}}", (0, "No running jobs\n", "")),
+        ("service list -json", (0, "No service registrations found\n", "")),
+        ("plugin status -type=csi -json", (0, "", "Container Storage Interface\nNo CSI plugins\n")),
+        ("eval status -json 1234", (1, "", 'No evaluation(s) with prefix or id "1234" found\n')),
+        ("node status -json=false", (0, "No nodes registered\n", "")),
+        ("node pool list -t {{range.}}{{.Name}},{{end}}", (0, "all,default,\n", "")),
+        ("node pool info -t {{.NodeIdentityTTL}} default", (0, "24h0m0s\n", "")),
+    ],
+)
+def test_other_formatted_output_follows_nomad(stub: Stub, line: str, expected: tuple[int, str, str]) -> None:
+    stub.on("GET", "/v1/status/leader", '"127.0.0.1:4647"')
+    assert run(*line.split(), NOMAD_ADDR=stub.address) == expected
+
+
 def test_job_commands_reject_a_real_nomad_server(stub: Stub) -> None:
     stub.on("GET", "/v1/status/leader", '"127.0.0.1:4647"')
     stub.raftsim = False

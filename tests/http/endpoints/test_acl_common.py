@@ -13,7 +13,7 @@ from raftsim.http.errors import HttpError
 from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import NodeRequest, make_request
 from raftsim.machine.acl_machine import FULL
-from raftsim.machine.acl_permissions import KeyringCache
+from raftsim.machine.acl_permissions import GrantsCache
 from raftsim.machine.acl_records import digest
 from raftsim.server.requests import NO_LEADER, OK, TIMED_OUT, Outcome, Query
 from tests.http.contract import JSON, TEXT, Case, check, names
@@ -60,7 +60,7 @@ class FakeAcl:
     max_ttl_ns = 86_400_000_000_000
 
     def __init__(self) -> None:
-        self.keyring_cache: KeyringCache = {}
+        self.grants_cache: GrantsCache = {}
 
     def reset_index(self) -> int:
         return 0
