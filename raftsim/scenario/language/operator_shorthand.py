@@ -111,7 +111,7 @@ class Translator:
     def _restart_one(self, verb: str, server: str) -> list[str]:
         if self._is_down(server):
             return [f"start {server}"]
-        if server in self._names or server.startswith("{zone:"):
+        if server in self._names:
             return self._substitute([verb, server])
         # A selector such as `leader` would match a different server after the stop.
         return [f"stop {server} as restarted", "start restarted"]

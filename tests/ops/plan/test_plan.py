@@ -46,8 +46,8 @@ def test_shorthand_accounts_for_down_servers_and_zones() -> None:
     assert steps("restart n3", ZONED) == "restart n3"
     assert steps("reboot n3", ZONED) == "start n3"
     assert steps("replace n2 with n6", ZONED) == "add n6 zone us; promote n6; leave n2"
-    assert steps("upgrade zone eu", ZONED) == "stop {zone: eu}; start {zone: eu}"
-    assert steps("add n6 zone eu; upgrade zone eu", ZONED) == "add n6 zone eu; stop {zone: eu}; start {zone: eu}"
+    assert steps("upgrade zone eu", ZONED) == "stop {zone: eu}; start restarted"
+    assert steps("add n6 zone eu; upgrade zone eu", ZONED) == "add n6 zone eu; stop {zone: eu}; start restarted"
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,11 @@ EXPANDED = [  # -do, the file's steps, and the plan
     ("restart [b, c]", "restart: [b, c]", "stop b; start b; stop c; start c"),
     ("restart leader", "restart: leader", "stop leader; start restarted"),
     ("upgrade b leader", "upgrade: [b, leader]", "stop b; start b; stop leader; start restarted"),
-    ("reboot zone far", "reboot: {zone: far}", "stop {zone: far}; start {zone: far}"),
+    (
+        "reboot zone far; restart b",
+        "reboot: {zone: far}, restart: b",
+        "stop {zone: far}; start restarted; stop b; start b",
+    ),
     ("crash b; restart b", "crash: b, restart: b", "crash b; restart b"),
     ("crash b c; restart all", "crash: [b, c], restart: all", "crash b c; restart all"),
     ("crash follower; restart b", "crash: follower, restart: b", "crash follower; restart b"),
