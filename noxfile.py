@@ -1,6 +1,6 @@
-"""Checks for raftsim. `nox` runs those that every change must pass, and `nox -t full` runs the release checks.
+"""`nox` decides whether a change may merge, and `nox -t full` decides whether a commit may be released.
 
-Arguments after `--` go to pytest, as in `nox -s soak -- tests/sim`, or to the `search` session's command.
+Arguments after `--` go to pytest, as in `nox -s soak -- tests/sim`. The `search` and `full` sessions have their own.
 """
 
 from __future__ import annotations
@@ -9,7 +9,9 @@ import os
 import re
 import shlex
 import subprocess
+import sys
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 
 import nox
@@ -19,7 +21,7 @@ nox.options.default_venv_backend = "uv|venv"
 PYTHONS = nox.project.python_versions(nox.project.load_toml("pyproject.toml"))
 
 # Each of these markers has a session that runs its tests, even those that are also marked `integration` or `soak`.
-SPECIAL_NEEDS = "(browser or compiled or downloads or go or netns or products or tlc or upgrade)"
+SPECIAL_NEEDS = "(browser or compiled or downloads or go or netns or products or tlc)"
 UTILITIES = ("curl", "fish", "ip", "less", "npm", "openssl", "strace", "systemd-analyze")
 SIMULATOR_TESTS = ("tests/raft", "tests/server", "tests/machine", "tests/check", "tests/sim")
 VIRTUAL_TIME_TESTS = ("tests/agent_sim", "tests/testing/virtual", "tests/test_pytest_virtual_time.py")
@@ -30,13 +32,19 @@ SPLIT_FILES = "--dist=worksteal"
 # Python arguments that run a command next to a demo and decoy clusters, and fail if the command disturbs them.
 GUARD = ("-m", "tests.isolation")
 
-full_session = nox.session(tags=["full"], default=False)
+# After Ctrl-C, pytest needs time to stop its servers. By default, nox kills it within a second.
+STOP_TIMEOUT_S = 60
+
+# The `full` session runs every session that has this tag.
+RELEASE = ["release"]
+merge_session = partial(nox.session, tags=RELEASE)
+release_session = partial(nox.session, tags=RELEASE, default=False)
 
 
-# Checks for every change
+# Before a merge. Only the commit may decide these results, so none of these sessions starts another product's servers.
 
 
-@nox.session
+@merge_session
 def lint(session: nox.Session) -> None:
     """Check style, types, import contracts, the web UI's scripts, and the documentation site."""
     install_project(session, "dev", "docs")
@@ -50,119 +58,101 @@ def lint(session: nox.Session) -> None:
     session.run("npm", "--prefix", "tests/web", "run", "--silent", "check", external=True)
 
 
-@nox.session(python=False)
-def tests(session: nox.Session) -> None:
-    """Run the README's test command, which creates .venv and runs the main suite, at CI's depth."""
-    install, _, pytest = readme_test_command().rpartition(" && ")
+@merge_session(python=False)
+def readme(session: nox.Session) -> None:
+    """Run the README's test command at CI's depth, which creates .venv. Then run its quick start."""
+    install_programs(session, "curl")
+    install, _, command = readme_test_command().rpartition(" && ")
+    pytest = shlex.split(command)
     session.run("sh", "-c", install)
-    session.run(".venv/bin/python", *GUARD, *shlex.split(pytest), *session.posargs, env=settings_for("ci"))
+    run_tests(session, ".venv/bin/python", *GUARD, *pytest, *session.posargs)
+    if not session.posargs:
+        # A reader gets the default depth, where the scaled tests must also reach their cases.
+        markers = f"scaled and not (integration or soak or upgrade or {SPECIAL_NEEDS})"
+        run_tests(session, *pytest, "--suite=quick", "-m", markers, depth="default")
+        quick_start = "tests/docs/test_first_command.py::test_quick_start_launches_a_cluster[pip]"
+        run_tests(session, *pytest, "-n0", "-m", "downloads", quick_start)
 
 
-@nox.session
-def default_depth(session: nox.Session) -> None:
-    """Check that the scaled tests also reach their cases at the depth that plain pytest uses."""
-    install_project(session, "test")
-    run_pytest(session, "-m", f"scaled and not (integration or soak or {SPECIAL_NEEDS})", depth="default")
-
-
-@nox.session
-def tools(session: nox.Session) -> None:
-    """Run the tools suite, which plain pytest replaces with one smoke test for each tool."""
-    install_project(session, "test")
-    run_pytest(session, "--suite=tools", wrapper=("python", *GUARD))
-
-
-@nox.session
-def quick_start(session: nox.Session) -> None:
-    """Run the README's first command in a clone of the last commit, which builds and installs the wheel."""
-    install_project(session, "test")
-    test = "tests/docs/test_first_command.py::test_quick_start_launches_a_cluster[pip]"
-    run_pytest(session, "-n0", "-m", "downloads", test)
-
-
-@nox.session
-def integration(session: nox.Session) -> None:
-    """Test the tools end to end, and run the manual's examples."""
+@merge_session
+def tests(session: nox.Session) -> None:
+    """Run the tests that plain pytest omits, including the manual's examples and an upgrade from the last release."""
     install_project(session, "dev")
     install_programs(session, *UTILITIES)
-    run_pytest(session, "-m", f"integration and not soak and not {SPECIAL_NEEDS}", wrapper=("python", *GUARD))
+    # In a single run, the tests that compute can use the cores while other tests wait for live servers.
+    run_pytest(session, "--suite=rest", "-m", f"not soak and not {SPECIAL_NEEDS}", wrapper=("python", *GUARD))
 
 
-@nox.session
-def browser(session: nox.Session) -> None:
-    """Test the web UI's main screens in Chromium."""
+@merge_session
+def clients(session: nox.Session) -> None:
+    """Test the API with the real nomad CLI, and the web UI's main screens with Chromium."""
     install_project(session, "dev")
-    install_programs(session, "chromium")
+    install_programs(session, "chromium", "nomad")
     screens = ("first_screen", "live", "membership", "plan", "player", "report", "server_page")
-    run_pytest(session, "-m", "browser", *(f"tests/web/browser/test_{screen}.py" for screen in screens))
+    files = ("tests/acceptance/test_nomad_command.py", *(f"tests/web/browser/test_{name}.py" for name in screens))
+    run_pytest(session, "-m", "browser or products", default_paths(*files))
 
 
-@nox.session
-def products(session: nox.Session) -> None:
-    """Test failover and peer removal on real Nomad, Consul, Vault, and etcd servers."""
-    run_product_tests(session, "products and not soak")
-
-
-@nox.session
-def upgrade(session: nox.Session) -> None:
-    """Upgrade a cluster from the previous release while clients write, and exchange snapshots with it."""
-    install_project(session, "dev")
-    run_pytest(session, "-m", "upgrade and not soak", wrapper=("python", *GUARD))
-
-
-@nox.session(python=False)
+@merge_session(python=False)
 def newest(session: nox.Session) -> None:
     """Test the protocol, live failover, and virtual time on the newest Python, without root."""
     run_version_tests(session, PYTHONS[-1])
 
 
-# The full run
+# Before a release
 
 
-@full_session
+@nox.session(python=False, tags=["full"], default=False)
+def full(session: nox.Session) -> None:
+    """Run every session tagged `release` on the current commit, resuming an earlier run. Pass --help for options."""
+    session.run(sys.executable, ".ci/release_check.py", *session.posargs, interrupt_timeout=2 * STOP_TIMEOUT_S)
+
+
+@release_session
 def thorough(session: nox.Session) -> None:
     """Run the scaled tests at the release depth, with randomly chosen examples."""
     install_project(session, "dev")
     install_programs(session, *UTILITIES)
-    run_pytest(session, "-m", f"scaled and not soak and not {SPECIAL_NEEDS}", "--timeout=3600", depth="release")
+    markers = f"scaled and not (soak or upgrade or {SPECIAL_NEEDS})"
+    run_pytest(session, "-m", markers, "--timeout=3600", depth="release")
 
 
-@full_session
+@release_session
 def search(session: nox.Session) -> None:
     """Search for bugs with fresh seeds on every core, within a time budget. An interrupted search resumes."""
     install_project(session, "test")
     session.run("python", "-m", "tests.search", *session.posargs)
 
 
-@full_session
+@release_session
 def soak(session: nox.Session) -> None:
     """Repeat tests with more seeds, rows, and time."""
     install_project(session, "dev")
     install_programs(session, *UTILITIES)
-    markers = f"soak and not exhaustive and not {SPECIAL_NEEDS}"
+    markers = f"soak and not (exhaustive or upgrade or {SPECIAL_NEEDS})"
     run_pytest(session, "-m", markers, "--timeout=3600", SPLIT_FILES, depth="release")
 
 
-@full_session
-def products_soak(session: nox.Session) -> None:
-    """Compare verdicts, plans, and drills with real Nomad, Consul, Vault, and etcd clusters."""
-    run_product_tests(session, "products and soak", "--ignore=tests/trials", SPLIT_FILES)
+@release_session
+def products(session: nox.Session) -> None:
+    """Test failovers, verdicts, plans, and drills on real Nomad, Consul, Vault, and etcd servers."""
+    run_product_tests(session, "--ignore=tests/trials", SPLIT_FILES)
 
 
-@full_session
+@release_session
 def trials(session: nox.Session) -> None:
     """Repeat a fixed set of blind trials. Each batch uses the whole machine, so they run one at a time."""
-    run_product_tests(session, "products and soak", "-n0", "--override-ini=testpaths=tests/trials")
+    run_product_tests(session, "-n0", default_paths("tests/trials"))
 
 
-@full_session
+@release_session
 def upgrade_soak(session: nox.Session) -> None:
-    """Upgrade a cluster from each of the older releases."""
+    """Test compatibility with each of the older releases."""
     install_project(session, "dev")
     run_pytest(session, "-m", "upgrade and soak")
 
 
-@full_session
+@release_session
 def netns(session: nox.Session) -> None:
     """Test live servers on slow and broken links, with a network namespace for each server."""
     install_project(session, "test")
@@ -170,7 +160,7 @@ def netns(session: nox.Session) -> None:
     run_pytest(session, "-m", "netns", "-n2", SPLIT_FILES, wrapper=loopback_only())
 
 
-@full_session
+@release_session
 def compiled(session: nox.Session) -> None:
     """Test the compiled build, and compare its results with pure Python's."""
     install_project(session, "dev")
@@ -180,26 +170,20 @@ def compiled(session: nox.Session) -> None:
     run_pytest(session, "-p", "tests.compiled.existing_builds", "-m", "compiled")
 
 
-@full_session
-def chromium(session: nox.Session) -> None:
-    """Run every browser test in Chromium."""
+@release_session
+@nox.parametrize("browser", ["chromium", "firefox"], ids=["chromium", "firefox"])
+def browsers(session: nox.Session, browser: str) -> None:
+    """Run every test of the web UI in a browser."""
     install_project(session, "dev")
-    install_programs(session, "chromium")
+    install_programs(session, browser)
     install_web_packages(session)
-    run_pytest(session, "-m", "browser")
+    if browser == "firefox":
+        session.env["RAFTSIM_FIREFOX"] = "1"
+    # The benchmarks also use a browser, but only Chromium.
+    run_pytest(session, "-m", "browser", default_paths("tests/web/browser" if browser == "firefox" else "tests"))
 
 
-@full_session
-def firefox(session: nox.Session) -> None:
-    """Test the web UI in Firefox."""
-    install_project(session, "dev")
-    install_programs(session, "firefox")
-    install_web_packages(session)
-    session.env["RAFTSIM_FIREFOX"] = "1"
-    run_pytest(session, "-m", "browser", "tests/web/browser")
-
-
-@full_session
+@release_session
 def go(session: nox.Session) -> None:
     """Test the grader on Go programs, MIT lab solutions, and Go's Raft libraries."""
     install_project(session, "dev")
@@ -207,7 +191,7 @@ def go(session: nox.Session) -> None:
     run_pytest(session, "-m", "go")
 
 
-@full_session
+@release_session
 def downloads(session: nox.Session) -> None:
     """Test the README's installation commands, PySyncObj, and determinism across Python versions."""
     install_project(session, "dev")
@@ -215,7 +199,7 @@ def downloads(session: nox.Session) -> None:
     run_pytest(session, "-m", "downloads and not go")
 
 
-@full_session
+@release_session
 def tlc(session: nox.Session) -> None:
     """Model-check the membership rules. With RAFTSIM_TLA_TOOLS, also check traces against etcd's specification."""
     install_project(session, "test")
@@ -224,24 +208,24 @@ def tlc(session: nox.Session) -> None:
     run_pytest(session, "-m", "tlc")
 
 
-@nox.session(python=False, tags=["full"], default=False)
+@release_session(python=False)
 @nox.parametrize("version", PYTHONS, ids=PYTHONS)
 def pythons(session: nox.Session, version: str) -> None:
-    """Run both suites on the newest Python, and the version-sensitive tests on the others, all without root."""
+    """Run every unmarked test on the newest Python, and the version-sensitive ones on the others, without root."""
     if version == PYTHONS[-1]:
         run_unprivileged(session, version, "--suite=all", depth="default")
     else:
         run_version_tests(session, version)
 
 
-@full_session
+@release_session
 def macos(session: nox.Session) -> None:
-    """Run both suites under macOS emulation."""
+    """Run every unmarked test under macOS emulation."""
     install_project(session, "test")
     run_pytest(session, "--suite=all", wrapper=("python", "-m", "tests.systems", "macos"), depth="default")
 
 
-@full_session
+@release_session
 def portable(session: nox.Session) -> None:
     """Run the bundled scenarios and the protocol tests, which also work on Windows."""
     install_project(session, "test")
@@ -288,22 +272,27 @@ def install_web_packages(session: nox.Session) -> None:
     session.run("npm", "--prefix", "tests/web", "ci", "--loglevel=error", external=True, silent=True)
 
 
-def settings_for(depth: str) -> dict[str, str]:
-    """Return the variables that tests/prerequisites.py and tests/depth.py read."""
-    return {"RAFTSIM_PREREQUISITES": "required", "RAFTSIM_TEST_DEPTH": depth}
+def default_paths(*paths: str) -> str:
+    """Return an option that tells pytest where to look, unless the session's arguments include a path."""
+    return f"--override-ini=testpaths={' '.join(paths)}"
+
+
+def run_tests(session: nox.Session, *command: str, depth: str = "ci") -> None:
+    """Run a command with the variables that tests/prerequisites.py and tests/depth.py read."""
+    settings = {"RAFTSIM_PREREQUISITES": "required", "RAFTSIM_TEST_DEPTH": depth}
+    session.run(*command, env=settings, external=True, interrupt_timeout=STOP_TIMEOUT_S)
 
 
 def run_pytest(session: nox.Session, *arguments: str, wrapper: Sequence[str] = (), depth: str = "ci") -> None:
     # Some of these tests take minutes, and the timeout only has to stop one that hangs.
-    command = (*wrapper, "python", "-m", "pytest", "--timeout=600", *arguments, *session.posargs)
-    session.run(*command, env=settings_for(depth), external=True)
+    run_tests(session, *wrapper, "python", "-m", "pytest", "--timeout=600", *arguments, *session.posargs, depth=depth)
 
 
-def run_product_tests(session: nox.Session, markers: str, *arguments: str) -> None:
+def run_product_tests(session: nox.Session, *arguments: str) -> None:
     """Run tests in a network namespace that has only loopback, so that real servers can't reach any other host."""
     install_project(session, "dev")
     install_programs(session, *UTILITIES, "tc", "nomad", "consul", "vault", "etcd")
-    run_pytest(session, "-m", markers, *arguments, wrapper=loopback_only())
+    run_pytest(session, "-m", "products", *arguments, wrapper=loopback_only())
 
 
 def loopback_only() -> tuple[str, ...]:
@@ -320,9 +309,9 @@ def run_version_tests(session: nox.Session, version: str) -> None:
 
 
 def run_unprivileged(session: nox.Session, version: str, *arguments: str, depth: str = "ci") -> None:
-    (directory,) = install_programs(session, f"python{version}")
+    (directory,) = install_programs(session, "curl", f"python{version}")
     command = readme_test_command(*arguments, *session.posargs)
-    session.run(".ci/run-unprivileged", f"{directory}/python3", command, env=settings_for(depth))
+    run_tests(session, ".ci/run-unprivileged", f"{directory}/python3", command, depth=depth)
 
 
 def readme_test_command(*arguments: str) -> str:

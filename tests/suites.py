@@ -1,68 +1,88 @@
-"""A pytest plugin that divides the tests into the `main` and `tools` suites.
+"""A pytest plugin that decides which files plain `pytest` runs. `nox` runs the others.
 
-`main` covers the core, local clusters, scenarios, and property tests, and includes every file that isn't listed here.
+Each path is a directory or a file under tests/. A marker such as `integration` still excludes a test in these files.
 """
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 
 TESTS = Path(__file__).parent
 
-# test_tools.py runs each of these commands once in the main suite.
-TOOL_COMMANDS = (
-    "advise", "compile", "diff", "drill", "experiment", "explain", "explore", "export", "fidelity", "guide",
-    "inevitable", "judge", "mutants", "plan", "shim", "shrink", "site", "sweep", "test", "twin", "ui", "why",
-)  # fmt: skip
-TOOL_PATHS = (
-    # Tools for operators, and support for other products
-    "measure", "ops/drill", "ops/logs", "ops/plan", "ops/twin", "ops/why", "products",
-    "scenario/live/test_on_product.py",
-    # Viewing and exporting runs
-    "cli/page", "report", "trace/test_export.py", "web",
-    # Testing other implementations
-    "check/history_files", "grader",
-    # Finding and shrinking bugs. The rest of bughunt/ also tests the servers, so it stays in `main`.
-    "bughunt/agent_swarm/oracle", "bughunt/agent_swarm/test_planning.py",
-    "bughunt/explore", "bughunt/mutants/test_catalogue.py", "bughunt/plans", "bughunt/shrink", "bughunt/sweep",
-    "bughunt/swarm/test_plan_generator.py",
-    # The compiled build
-    "cli/test_compiled_form.py", "compiled",
-    # The manual, and the project's own tooling
-    "benchmarks", "deploy", "docs", "forked", "search", "trials",
-    "test_hypothesis_profiles.py", "test_prerequisites.py", "test_suites.py",
-)  # fmt: skip
-_TOOLS = {TESTS / path for path in (*TOOL_PATHS, *(f"cli/commands/test_{name}.py" for name in TOOL_COMMANDS))}
+# `pytest --suite=core`, for use while you edit raft/ or server/
+CORE = ("raft", "server", "agent_sim/test_removals.py", "http/endpoints/test_operator_raft.py")
 
+# Plain `pytest`, which has to finish in about three minutes on two cores
+QUICK = (
+    *CORE,
+    # The state machine, the wire format, the API, and known Raft bugs
+    "machine", "replicated", "network/wire", "http", "bugs",
+    # Whole clusters with faults, which catch the protocol bugs that a single rule's test misses
+    "sim", "agent_sim", "bughunt/agent_swarm/test_promises.py", "testing/test_state_machine.py",
+    # Recovery, and the formats of earlier releases
+    "agent/test_peers_json.py", "compatibility/test_messages.py", "compatibility/test_stored_since_0_5.py",
+    # The bundled scenarios, the README's examples, and one smoke test for each tool
+    "scenario/test_bundled.py", "scenario/test_outcomes.py", "docs/test_pages.py", "test_tools.py",
+)  # fmt: skip
+# Slow tests in those directories whose subject is the HTTP server or the simulator, rather than Raft or its API
+NOT_QUICK = (
+    "http/filters", "http/acl/test_bounded_work.py", "http/test_client_connection.py", "http/test_http_server.py",
+    "agent_sim/test_network.py", "agent_sim/test_process.py", "agent_sim/test_world.py",
+    "sim/test_clients.py", "sim/test_network.py", "sim/test_reference_machine.py",
+)  # fmt: skip
 
-def suite_of(path):
-    return "main" if _TOOLS.isdisjoint((path, *path.parents)) else "tools"
+_SUITES = {"core": CORE, "quick": QUICK}
 
 
 def pytest_addoption(parser):
     parser.addoption(
         "--suite",
-        choices=("main", "tools", "all"),
-        help="the tests to collect (default: main, or all if you select tests with a path, -k, -m, or --last-failed)",
+        choices=("core", "quick", "rest", "all"),
+        help="the tests to run: core is part of quick, and rest is whatever plain pytest omits "
+        "(default: quick, or all if you select tests with a path, -k, -m, or --last-failed)",
     )
+
+
+def _default_marker_expression(config):
+    options = config.getini("addopts")
+    return options[options.index("-m") + 1]
 
 
 def _selected_suite(config):
     option = config.option
     has_paths = config.args_source == pytest.Config.ArgsSource.ARGS
-    has_filter = option.keyword or option.markexpr not in config.getini("addopts") or config.getoption("lf", None)
-    return option.suite or ("all" if has_paths or has_filter else "main")
+    has_filter = option.keyword or option.markexpr != _default_marker_expression(config) or config.getoption("lf", None)
+    return option.suite or ("all" if has_paths or has_filter else "quick")
+
+
+def _belongs_to(suite, file):
+    names = {path.relative_to(TESTS).as_posix() for path in (file, *file.parents) if path.is_relative_to(TESTS)}
+    return not names.isdisjoint(_SUITES[suite]) and names.isdisjoint(NOT_QUICK)
 
 
 def pytest_ignore_collect(collection_path, config):
     # A marker would be simpler, but every worker would still have to import the files that it deselects.
-    if collection_path.is_file() and _selected_suite(config) not in ("all", suite_of(collection_path)):
+    suite = _selected_suite(config)
+    if suite in _SUITES and collection_path.is_file() and not _belongs_to(suite, collection_path):
         return True
     return None
 
 
+def pytest_collection_modifyitems(config, items):
+    if _selected_suite(config) != "rest":
+        return
+    excluded_markers = set(re.findall(r"\w+", _default_marker_expression(config)))
+    quick, rest = [], []
+    for item in items:
+        is_excluded = any(marker.name in excluded_markers for marker in item.iter_markers())
+        (quick if _belongs_to("quick", item.path) and not is_excluded else rest).append(item)
+    config.hook.pytest_deselected(items=quick)
+    items[:] = rest
+
+
 def pytest_terminal_summary(terminalreporter, config):
-    if _selected_suite(config) == "main":
-        terminalreporter.write_line("This was the main suite. To test the other tools in full, add --suite=tools.")
+    if (suite := _selected_suite(config)) in _SUITES:
+        terminalreporter.write_line(f"This was the {suite} suite. CONTRIBUTING.md explains how to run the other tests.")

@@ -1,11 +1,11 @@
-"""Every test belongs to exactly one suite, and the depth only changes how much a test tries."""
+"""Every test is in either the quick suite or the rest, and the depth only changes how much a test tries."""
 
 import re
 import shutil
 
 import pytest
 
-from tests.suites import TESTS, TOOL_PATHS
+from tests.suites import NOT_QUICK, QUICK, TESTS
 
 pytest_plugins = ["pytester"]
 
@@ -24,14 +24,16 @@ def test_point(point): pass
 @pytest.fixture
 def collect(pytester):
     """Return a function that lists the tests that pytest selects in a small project with the same plugins."""
-    pytester.makeini("[pytest]\ntestpaths = tests\naddopts = --disable-plugin-autoload -m 'not soak'")
-    for package in ("tests", "tests/raft", "tests/grader"):
+    pytester.makeini("[pytest]\ntestpaths = tests\naddopts = --disable-plugin-autoload -m 'not soak'\nmarkers = soak")
+    for package in ("tests", "tests/raft", "tests/sim", "tests/grader"):
         pytester.mkpydir(package)
     for plugin in ("depth.py", "suites.py"):
         shutil.copy(TESTS / plugin, pytester.path / "tests")
     files = {
         "tests/conftest": 'pytest_plugins = ["tests.depth", "tests.suites"]',
         "tests/raft/test_scaled": SCALED,
+        "tests/sim/test_any": "import pytest\ndef test_quick(): pass\n@pytest.mark.soak\ndef test_long(): pass",
+        "tests/sim/test_network": "def test_exception(): pass",
         "tests/grader/test_tool": "def test_tool(): pass",
     }
     pytester.makepyfile(**files)
@@ -43,12 +45,14 @@ def collect(pytester):
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        ((), {"seed", "point"}),
-        (("--suite=tools",), {"tool"}),
+        ((), {"seed", "point", "quick"}),
+        (("--suite=core",), {"seed", "point"}),
+        (("--suite=rest",), {"exception", "tool"}),
+        (("--suite=rest", "-m", ""), {"exception", "tool", "long"}),
+        (("--suite=all",), {"seed", "point", "quick", "exception", "tool"}),
         (("tests/grader",), {"tool"}),
         (("-k", "test_tool"), {"tool"}),
-        (("-m", "not scaled"), {"tool"}),
-        (("--suite=all",), {"seed", "point", "tool"}),
+        (("-m", "not scaled"), {"quick", "long", "exception", "tool"}),
     ],
 )
 def test_selection(collect, options, expected):
@@ -58,8 +62,8 @@ def test_selection(collect, options, expected):
 @pytest.mark.parametrize(("depth", "seeds", "points"), [("", 2, 2), ("ci", 8, 6), ("release", 32, 6)])
 def test_depth(collect, monkeypatch, depth, seeds, points):
     monkeypatch.setenv("RAFTSIM_TEST_DEPTH", depth)
-    assert collect() == ["seed"] * seeds + ["point"] * points
+    assert collect("--suite=core") == ["seed"] * seeds + ["point"] * points
 
 
-def test_every_tool_path_exists():
-    assert [path for path in TOOL_PATHS if not (TESTS / path).exists()] == []
+def test_every_listed_path_exists():
+    assert [path for path in (*QUICK, *NOT_QUICK) if not (TESTS / path).exists()] == []

@@ -1,4 +1,4 @@
-"""One smoke test for each tool. `pytest --suite=tools` runs their other tests."""
+"""One smoke test for each tool. Plain pytest omits their other tests."""
 
 import os
 import shlex
@@ -11,8 +11,12 @@ import pytest
 from tests.acceptance.conftest import clusters_in
 from tests.agent.processes import get, raftsim, run_to_exit, running
 from tests.grader.injected_bugs import MY_RAFT
-from tests.suites import TESTS, TOOL_COMMANDS
+from tests.suites import TESTS
 
+TOOL_COMMANDS = (
+    "advise", "compile", "diff", "drill", "experiment", "explain", "explore", "export", "fidelity", "guide",
+    "inevitable", "judge", "mutants", "plan", "shim", "shrink", "site", "sweep", "test", "twin", "ui", "why",
+)  # fmt: skip
 FAILING_SCENARIO = """
 name: failing
 steps:

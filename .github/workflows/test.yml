@@ -25,10 +25,20 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: ${{ matrix.python }}
-      - run: python -m pip install -c constraints.txt nox uv
-      - run: nox -s ${{ runner.os == 'Windows' && 'portable' || 'tests tools' }}
+      - if: runner.os == 'Windows'
+        run: |
+          python -m pip install -c constraints.txt nox uv
+          nox -s portable
+      - if: runner.os != 'Windows'
+        env:
+          RAFTSIM_PREREQUISITES: required
+          RAFTSIM_TEST_DEPTH: ci
+        run: |
+          python -m pip install 'pip>=25.1'
+          python -m pip install -e . --group test -c constraints.txt
+          python -m tests.isolation pytest --suite=all
 
-  # Changes get nox's default sessions. Nightly and manual runs get the full run.
+  # Changes get nox's default sessions. Nightly and manual runs get every session of the release check.
   list-sessions:
     runs-on: ubuntu-latest
     outputs:
@@ -40,7 +50,7 @@ jobs:
         env:
           FULL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
         run: |
-          if [ "$FULL" = true ]; then set -- -t full; fi
+          if [ "$FULL" = true ]; then set -- -t release; fi
           sessions=$(.ci/run --list --json "$@" | jq -c 'map(.session)')
           echo "sessions=$sessions" >> "$GITHUB_OUTPUT"
 
