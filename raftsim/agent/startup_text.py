@@ -8,6 +8,7 @@ from typing import Final
 from raftsim import __version__
 from raftsim.agent.config import AgentConfig
 from raftsim.base.log_markers import STARTING
+from raftsim.base.quoting import escaped
 from raftsim.network.addresses import join_address
 
 STARTED: Final = "==> raftsim agent started! Log data will stream in below:"
@@ -22,7 +23,7 @@ def preamble(config: AgentConfig) -> str:
         lines.append(f"==> Loaded configuration from {', '.join(config.sources)}")
     else:
         lines.append("==> No configuration files loaded")
-    return "\n".join([*lines, STARTING])
+    return "\n".join([*map(escaped, lines), STARTING])
 
 
 def summary(config: AgentConfig, server_id: str) -> str:
@@ -39,6 +40,6 @@ def summary(config: AgentConfig, server_id: str) -> str:
         "Server": "true",
         "Version": __version__,
     }
-    lines = [f"    {key:>{_KEY_WIDTH}}: {value}" for key, value in sorted(settings.items())]
+    lines = [f"    {key:>{_KEY_WIDTH}}: {escaped(value)}" for key, value in sorted(settings.items())]
     started = [_NOMAD_STARTED, STARTED] if config.nomad else [STARTED]
     return "\n".join(["==> raftsim agent configuration:", "", *lines, "", *started, ""])

@@ -298,3 +298,11 @@ def test_every_value_stays_on_one_line(good, tmp_path, capsys):
 )
 def test_startup_error_stays_on_one_line(error):
     assert_no_forged_line(describe_startup_error(error))
+
+
+def test_agent_banner_keeps_text_on_one_line(tmp_path):
+    file = tmp_path / f"{FORGED}.json"
+    file.write_text(json.dumps(MINIMAL | {"data_dir": f"/{FORGED}", "client": {FORGED: 1}}))
+    config = load([file], {}, dev=False)
+    assert config.warnings
+    assert_no_forged_line(preamble(config) + summary(config, "id"))
