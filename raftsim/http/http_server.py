@@ -170,9 +170,10 @@ class HttpServer:
         max_conns = min(self._limits.max_conns, self._files.limit)
         per_client_limit = self._limits.max_conns_per_client
         if per_client_limit and self._per_client[connection.address] >= per_client_limit:
-            if not _close_one_lingering(other for other in self._open.values() if other.address == connection.address):
+            same_client = (other for other in self._open.values() if other.address == connection.address)
+            if not _make_room(same_client, per_client_limit):
                 return TOO_MANY_FROM_CLIENT
-        elif len(self._open) >= max_conns and not _close_one_lingering(self._open.values()):
+        if len(self._open) >= max_conns and not _make_room(self._open.values(), max_conns):
             idlest = max(self._open.values(), key=lambda other: other.idle_s)
             if not idlest.idle_s:
                 return TOO_MANY
@@ -207,9 +208,12 @@ class HttpServer:
         self._timer = asyncio.get_running_loop().call_later(_TICK_S, self._tick_and_reschedule)
 
 
-def _close_one_lingering(connections: Iterable[ClientConnection]) -> bool:
-    """Make room for a new connection by closing one that its client has closed. Return False if there is none."""
-    for connection in connections:
+def _make_room(connections: Iterable[ClientConnection], limit: int) -> bool:
+    """Return whether another connection fits, closing one that its client has closed if necessary."""
+    unfinished = [connection for connection in connections if not connection.is_finished]
+    if len(unfinished) < limit:
+        return True
+    for connection in unfinished:
         if connection.is_lingering:
             connection.transport.close()
             return True

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+from unittest.mock import Mock
 
 import pytest
 
 from raftsim.agent.free_ports import free_ports
-from raftsim.http.client_connection import TOO_MANY
+from raftsim.http import client_connection
+from raftsim.http.client_connection import TOO_MANY, TOO_MANY_FROM_CLIENT
 from raftsim.http.http_server import HttpServer
 from raftsim.network.limits import HttpLimits
 from tests.http.fakes import TOO_LARGE, Client, FakeAgent, exchange, membership, ok
+from tests.polling import eventually
 
 LIMITS = HttpLimits()
 GET = b"GET /v1/regions HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -172,6 +175,23 @@ async def test_closed_connections_do_not_count_against_the_limits(agent: FakeAge
         assert (await client.reply()).status == "HTTP/1.1 200 OK"
         await client.close()
     await server.stop()
+
+
+@pytest.mark.parametrize("limits", [HttpLimits(max_conns_per_client=1), HttpLimits(max_conns=1)])
+async def test_connection_that_is_being_closed_makes_room_for_one_more(agent, limits, monkeypatch) -> None:
+    """The event loop reports a closed connection one iteration later, and new ones can arrive in between."""
+    monkeypatch.setattr(client_connection, "_HALF_CLOSED_GRACE_S", 3600)
+    server = HttpServer(agent, "127.0.0.1", 0, limits)
+    await server.start()
+    try:
+        await (await Client.connect(server.port)).close()
+        (old,) = await eventually(lambda: [other for other in server._open.values() if other.is_lingering])
+        old._end_grace_period()
+        new = [Mock(address=old.address, is_lingering=False, is_finished=False, idle_s=0) for _ in range(2)]
+        rejections = [server._admit(connection) for connection in new]
+        assert rejections in ([None, TOO_MANY_FROM_CLIENT], [None, TOO_MANY])
+    finally:
+        await server.stop()
 
 
 async def refused_by(server: HttpServer) -> bytes:
