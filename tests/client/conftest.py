@@ -13,7 +13,7 @@ from tests.network.helpers import reserved_ports
 async def cluster(tmp_path: Path) -> AsyncIterator[Cluster]:
     """Three live servers, a leader elected."""
     with reserved_ports(3) as ports:
-        made = Cluster(tmp_path, ports)
+        made = Cluster(tmp_path, ports, steady=False)
         await made.start()
         await made.leader()
         yield made

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -24,10 +25,20 @@ SETTINGS = Settings(election_timeout_min_s=0.3, election_timeout_max_s=0.6, hear
 NODE_SETTINGS = NodeSettings(leader_wait_s=10.0)
 
 
-class Cluster:
-    """Servers n1, n2, ...; `settings` and `node_settings` apply to servers that are made later."""
+def patient(settings: Settings) -> Settings:
+    """Return the settings with election timeouts that are longer than any test."""
+    return replace(settings, election_timeout_min_s=100.0, election_timeout_max_s=200.0)
 
-    def __init__(self, path: Path, ports: list[int]) -> None:
+
+class Cluster:
+    """Servers n1, n2, ...; `settings` and `node_settings` apply to servers that are made later.
+
+    In a `steady` cluster, the first server to start leads until it exits, however busy the machine is. Otherwise,
+    all servers use short election timeouts, so a stall can replace the leader at any time.
+    """
+
+    def __init__(self, path: Path, ports: list[int], *, steady: bool = True) -> None:
+        self.steady = steady
         self.settings = SETTINGS
         self.node_settings = NODE_SETTINGS
         self.path = path
@@ -49,13 +60,18 @@ class Cluster:
             data=data,
             listen=("127.0.0.1", port),
             machine=Sessions(self.machines[id]),
-            settings=self.settings,
+            settings=self._next_settings(),
             node_settings=self.node_settings,
             on_failure=lambda message: self.failures.append((id, message)),
             rng=Random(port),
             faults=Faults(),
             observer=lambda kind, _subject: self.events.append(f"{id} {kind}"),
         )
+
+    def _next_settings(self) -> Settings:
+        if not self.steady:
+            return self.settings
+        return patient(self.settings) if self.servers else replace(self.settings, check_quorum=False)
 
     async def start(self, *ids: str) -> None:
         for id in ids or self.ports:

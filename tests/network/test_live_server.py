@@ -50,23 +50,16 @@ from raftsim.server.requests import (
 )
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
-from tests.network.cluster import NODE_SETTINGS, SETTINGS, Cluster, read
+from tests.network.cluster import NODE_SETTINGS, SETTINGS, Cluster, patient, read
 from tests.network.helpers import BOUND_S, info_of, reserved_ports, vote
 from tests.polling import eventually
 
 LOOPS = [pytest.param(asyncio.new_event_loop, id="asyncio"), pytest.param(loop_factory(), id="installed")]
 
 
-# These election timeouts are longer than any test.
-PATIENT = replace(SETTINGS, election_timeout_min_s=100.0, election_timeout_max_s=200.0)
-
-
 async def led_by_n1(path: Path, ports: list[int]) -> Cluster:
-    """Start a cluster in which n1 stays the leader until it stops, however busy the machine is."""
     cluster = Cluster(path, ports)
-    for id, settings in (("n3", PATIENT), ("n2", PATIENT), ("n1", replace(SETTINGS, check_quorum=False))):
-        cluster.settings = settings
-        await cluster.start(id)
+    await cluster.start()
     assert await cluster.leader() == "n1"
     await cluster.agreed()
     return cluster
@@ -120,7 +113,7 @@ def test_cluster_lifecycle(factory: Callable[[], asyncio.AbstractEventLoop], tmp
 
 
 async def test_isolated_leader_is_replaced_and_rejoins_as_a_follower(tmp_path: Path, ports: list[int]) -> None:
-    cluster = Cluster(tmp_path, ports)
+    cluster = Cluster(tmp_path, ports, steady=False)
     await cluster.start()
     old = await cluster.leader()
     made = cluster.servers[old].faults
@@ -141,7 +134,6 @@ async def test_isolated_leader_is_replaced_and_rejoins_as_a_follower(tmp_path: P
 
 async def test_pending_requests_are_unknown_when_a_server_stops(tmp_path: Path, ports: list[int]) -> None:
     cluster = Cluster(tmp_path, ports)
-    cluster.settings = replace(SETTINGS, check_quorum=False)  # the leader must outlast its only follower
     await cluster.start("n1", "n2")
     leader = await cluster.leader()
     (follower,) = set(cluster.servers) - {leader}
@@ -185,7 +177,7 @@ async def test_leader_whose_disk_hangs_is_replaced(
     tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The server keeps running, and becomes a follower once the disk recovers (B17)."""
-    cluster = Cluster(tmp_path, ports)
+    cluster = Cluster(tmp_path, ports, steady=False)
     await cluster.start()
     old = await cluster.leader()
     disk_recovered = threading.Event()
@@ -226,7 +218,6 @@ async def test_internal_error_stops_the_server(
 
 async def test_server_with_rolled_back_data_directory_stops(tmp_path: Path, ports: list[int]) -> None:
     cluster = await led_by_n1(tmp_path, ports)  # A new leader wouldn't know about earlier acknowledgments.
-    cluster.settings = PATIENT
     leader, follower = "n1", "n2"
 
     def acknowledged() -> bool:
@@ -358,6 +349,7 @@ async def test_large_restore_reaches_all_servers_and_survives_a_restart(cluster:
 
 
 async def test_lease_read_skips_heartbeat_round(cluster: Cluster) -> None:
+    cluster.steady = False  # With leases, a new server doesn't vote until its election timeout has passed.
     cluster.settings = replace(SETTINGS, lease_reads=True, fast_failover=False)
     await cluster.start()
     leader = cluster.servers[await cluster.leader()]
@@ -411,7 +403,7 @@ class OfflineServer:
             data=self.data,
             listen=("127.0.0.1", 1),
             machine=standard_machine(),
-            settings=PATIENT,
+            settings=patient(SETTINGS),
             node_settings=NODE_SETTINGS,
             on_failure=self.failures.append,
             **options,
