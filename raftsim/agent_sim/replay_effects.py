@@ -6,10 +6,12 @@ This prevents accidents, such as a module that empties its output directory when
 from __future__ import annotations
 
 import errno
+import logging
 import os
 import sys
 import tempfile
 from contextlib import suppress
+from functools import wraps
 from typing import Any, Final
 
 # Python's audit events, by what they do
@@ -21,6 +23,7 @@ _EVENTS: Final = {
 }
 _EFFECTS: Final = {event: effect for effect, events in _EVENTS.items() for event in events.split()}
 _WRITE_FLAGS: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
+_NULL_DEVICE: Final = (os.devnull, os.path.abspath(os.devnull))
 
 
 class EffectGuard:
@@ -33,6 +36,7 @@ class EffectGuard:
         sys.dont_write_bytecode = True
         with suppress(OSError):
             tempfile.gettempdir()  # The first call writes a file, and libraries call it when they're imported.
+        _discard_log_files()
         sys.addaudithook(self._audit)
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
@@ -41,10 +45,22 @@ class EffectGuard:
             raise PermissionError(errno.EACCES, f"a replay may not {effect}")
 
 
+def _discard_log_files() -> None:
+    """Point every log file at the null device. Logging is too common to give up the replay for it."""
+    initialize = logging.FileHandler.__init__
+
+    @wraps(initialize)
+    def with_null_device(self: logging.FileHandler, filename: object, *arguments: Any, **options: Any) -> None:  # noqa: ARG001
+        initialize(self, os.devnull, *arguments, **options)
+
+    logging.FileHandler.__init__ = with_null_device  # type: ignore[method-assign]
+
+
 def _effect_of(event: str, arguments: tuple[Any, ...]) -> str:
     if event == "open":
         path, _, flags = arguments
-        return "change a file" if flags & _WRITE_FLAGS and not isinstance(path, int) and path != os.devnull else ""
+        is_file = not isinstance(path, int) and path not in _NULL_DEVICE
+        return "change a file" if flags & _WRITE_FLAGS and is_file else ""
     if event == "sqlite3.connect":
         return "" if arguments[0] == ":memory:" else "open a database"
     return _EFFECTS.get(event, "")

@@ -64,6 +64,26 @@ def test_harmless_import_is_replayed(run):
 
 
 @pytest.mark.parametrize(
+    "handler",
+    [
+        "FileHandler(filename=HERE / 'log', mode='w')",
+        "handlers.RotatingFileHandler(HERE / 'log', maxBytes=1, backupCount=1, delay=True)",
+        "handlers.TimedRotatingFileHandler(HERE / 'log')",
+    ],
+)
+def test_module_with_a_log_file_is_replayed(run, tmp_path, handler):
+    (tmp_path / "log").write_text("data")
+    on_import = f"""
+        import logging.handlers
+        log = logging.Logger("machine")
+        log.addHandler(logging.{handler} if IN_REPLAY else logging.NullHandler())
+    """
+    with pytest.raises(InvariantBroken, match="two processes differ"):
+        run(on_import, f"log.warning('applied'); {DEPENDS_ON_SEED}")
+    assert (tmp_path / "log").read_text() == "data"
+
+
+@pytest.mark.parametrize(
     ("effect", "reason"),
     [
         ("(HERE / 'kept').write_text('')", "change a file"),
