@@ -14,7 +14,7 @@ from raftsim.base.quoting import escaped
 from raftsim.base.tiers import Tier
 from raftsim.scenario.language import INLINE_PREFIX
 from raftsim.scenario.language.inline_steps import scenario_of
-from raftsim.scenario.language.load import load, parse, with_machine
+from raftsim.scenario.language.load import load, parse, text_of, with_machine
 from raftsim.scenario.language.overrides import in_tier, override
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_scenario import scenario_directory
@@ -65,18 +65,21 @@ def load_all(
 def skip_reasons(
     names: Iterable[str], on: str, settings: Sequence[str] = (), tier: Tier | None = None
 ) -> dict[str, str]:
-    """Return the valid scenarios that can't run on the program `on`, or else in `tier`, each with the reason."""
+    """Return the valid scenarios that can't run on the program `on`, or else in `tier`, each with the reason.
+
+    This doesn't import their state machines.
+    """
     reasons = {}
     for name in names:
         with suppress(BadScenario):
-            scenario = in_tier(load_one(name, settings), tier)
+            scenario = in_tier(load_one(name, settings, imports_machine=False), tier)
             if reason := skip_reason(on_product(scenario, on)) if on else tier_problem(scenario):
                 reasons[name] = reason
     return reasons
 
 
-def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scenario:
-    """Load the scenario for a single argument.
+def load_one(file: str, settings: Sequence[str] = (), machine: str = "", *, imports_machine: bool = True) -> Scenario:
+    """Load the scenario for a single argument. Importing its state machine checks that too, but runs its code.
 
     Raises BadScenario if the scenario is invalid, or Failure if a setting is.
     """
@@ -84,7 +87,7 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
         scenario = scenario_of(file.removeprefix(INLINE_PREFIX))
     else:
         path, name = find(file)
-        scenario = replace(load(str(path)), file=name)
+        scenario = replace(load(str(path)) if imports_machine else parse(text_of(str(path)), str(path)), file=name)
     if not (settings or machine):
         return scenario
     option = "-set" if settings else "-machine"
@@ -96,7 +99,8 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
     if machine:
         settings = (*settings, f"machine={json.dumps(relative_to(scenario_directory(scenario.file), machine))}")
     try:
-        return with_machine(parse(override(scenario.text, settings), scenario.file))
+        changed = parse(override(scenario.text, settings), scenario.file)
+        return with_machine(changed) if imports_machine else changed
     except BadScenario as error:
         raise BadScenario(f"{scenario.file} with {option}", error.problems) from None
 

@@ -33,7 +33,7 @@ def checksum(path: Path) -> str:
 def summarize(name: str) -> dict[str, Any]:
     """Load a scenario, and return its title, its section of the paper, and whether it can run on live servers."""
     try:
-        scenario = load_one(name)
+        scenario = load_one(name, imports_machine=False)
     except BadScenario as error:
         return {"title": f"(invalid: {error.lines()[0]})", "paper": "", "live": False}
     return {"title": title(scenario), "paper": scenario.paper, "live": not only_simulated(scenario)}

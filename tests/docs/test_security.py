@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
+from raftsim.scenario.load_by_name import skip_reasons
 
 MACHINE = "machine: marker.py:Machine\n"
 FILES = {
@@ -25,7 +26,7 @@ def files(tmp_path, monkeypatch):
         Path(name).write_text(text)
 
 
-@pytest.mark.parametrize("command", ["check a.yaml", "check marker.py", "check swarm.yaml", "list"])
+@pytest.mark.parametrize("command", ["check a.yaml", "check marker.py", "check swarm.yaml"])
 def test_command_that_runs_code_says_so(command, capsys):
     main(command.split())
     assert Path("ran").exists()
@@ -34,7 +35,14 @@ def test_command_that_runs_code_says_so(command, capsys):
     assert "imports that state machine" in " ".join(capsys.readouterr().out.split())
 
 
-@pytest.mark.parametrize("command", ["plan a.yaml", "config validate agent.yaml", "config show -config=agent.yaml"])
+@pytest.mark.parametrize(
+    "command", ["list", "plan a.yaml", "config validate agent.yaml", "config show -config=agent.yaml"]
+)
 def test_command_runs_no_code(command):
     assert main(command.split()) in {0, 1}
+    assert not Path("ran").exists()
+
+
+def test_listing_for_a_product_runs_no_code():
+    skip_reasons(["a"], on="")
     assert not Path("ran").exists()

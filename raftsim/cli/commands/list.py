@@ -36,7 +36,7 @@ def list_(*, as_json: bool, on: str) -> None:
     Scenarios in ./scenarios come first, followed by the bundled scenarios and their groups. To run any other file, pass
     its path to 'raftsim run'.
 
-    If a file in ./scenarios specifies a 'machine', listing it imports that state machine, which runs its code.
+    Listing a file runs none of its code, so only 'raftsim check' finds an error in its 'machine'.
     """
     stored = json.loads((bundled_directory(DIRECTORY) / TITLES).read_bytes())
     grouped = groups()
