@@ -77,9 +77,18 @@ def find(name: str) -> tuple[Path, str]:
 def shell_quote(name: str) -> str:
     """Quote a scenario name for the shell.
 
-    A name that starts with `-` is a `-do` option, whose steps are already quoted.
+    A name that starts with `-` is a `-do` option, whose steps are already quoted. Unprintable characters become
+    escape sequences in `$'...'`, which keeps the command on one line.
     """
-    return name if name.startswith("-") else shlex.quote(name)
+    if name.startswith("-"):
+        return name
+    if name.isprintable():
+        return shlex.quote(name)
+    return "$'" + "".join(char if char.isprintable() and char not in "'\\" else _octal(char) for char in name) + "'"
+
+
+def _octal(char: str) -> str:
+    return "".join(f"\\{byte:03o}" for byte in char.encode(errors="surrogateescape"))
 
 
 def _hint(stem: str, known: Collection[str]) -> str:

@@ -10,6 +10,7 @@ from typing import Any, Final, cast
 
 from raftsim.agent.import_state_machine import is_machine_name, relative_to, resolve_from
 from raftsim.base.input.registry import reader
+from raftsim.base.quoting import escaped
 from raftsim.base.tiers import PROTOCOL, TIERS, Tier
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.scenario.language.problems import BadScenario, FieldError
@@ -39,7 +40,7 @@ class PlanFile:
 
     @property
     def name(self) -> str:
-        return Path(self.file).stem
+        return escaped(Path(self.file).stem)
 
 
 def plan_text(plan: RunPlan, file: str, machine: str = "", comment: Iterable[str] = ()) -> str:

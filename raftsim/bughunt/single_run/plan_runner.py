@@ -10,6 +10,7 @@ from raftsim import __version__
 from raftsim.agent import ConfigError
 from raftsim.agent.import_state_machine import NamedMachine
 from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.base.quoting import escaped
 from raftsim.base.tiers import AGENT, PROTOCOL
 from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.bughunt.plans.plan_file import PlanFile, plan_text, read_plan
@@ -76,7 +77,7 @@ def load_plan(file: str, machine: str = "", tier: str | None = None) -> PlanFile
     if saved is None:
         return None
     if tier not in (None, saved.plan.tier):
-        raise Failure(f"-tier: {file} is a plan for the {saved.plan.tier} tier", code=BAD_INPUT)
+        raise Failure(f"-tier: {escaped(file)} is a plan for the {saved.plan.tier} tier", code=BAD_INPUT)
     if machine:
         saved = replace(saved, text=plan_text(saved.plan, file, machine), machine=machine)
     check_plan(saved)
@@ -92,4 +93,4 @@ def check_plan(saved: PlanFile) -> None:
         if saved.machine:
             NamedMachine(saved.machine).check_for_clients()
     except (ValueError, ConfigError) as error:
-        raise Failure(f"{saved.file}: error: {error}", code=BAD_INPUT) from None
+        raise Failure(f"{escaped(saved.file)}: error: {error}", code=BAD_INPUT) from None

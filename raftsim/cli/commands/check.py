@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.base.quoting import escaped
 from raftsim.bughunt.plans.plan_file import read_plan
 from raftsim.bughunt.single_run.plan_runner import check_plan
 from raftsim.cli.arguments import scenario_completion
@@ -43,7 +44,7 @@ def check(*, file: tuple[str, ...], on: str) -> None:
         try:
             if not on and (saved := read_plan(name)):
                 check_plan(saved)
-                show(f"{name}: {styled('ok', Style.GOOD)}, swarm plan for the {saved.plan.tier} tier", hanging=INDENT)
+                _show_valid(name, f"swarm plan for the {saved.plan.tier} tier")
                 continue
             scenario = load_one(name)
         except Failure as error:
@@ -58,9 +59,13 @@ def check(*, file: tuple[str, ...], on: str) -> None:
         count = len(scenario.steps)
         noun = "step" if count == 1 else "steps"
         contents = f"{count} {noun}" if scenario.program is None else "Python program"
-        show(f"{scenario.file}: {styled('ok', Style.GOOD)}, {contents}, {_modes(scenario, on)}", hanging=INDENT)
+        _show_valid(scenario.file, f"{contents}, {_modes(scenario, on)}")
     if problems:
         raise bad_input(problems, "see 'raftsim guide scenario-language' for the syntax")
+
+
+def _show_valid(file: str, details: str) -> None:
+    show(f"{escaped(file)}: {styled('ok', Style.GOOD)}, {details}", hanging=INDENT)
 
 
 def _modes(scenario: Scenario, on: str) -> str:

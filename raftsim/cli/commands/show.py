@@ -11,6 +11,7 @@ import click
 
 from raftsim.base.errors import BAD_INPUT
 from raftsim.base.manual import guide_to
+from raftsim.base.quoting import escaped
 from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import command, number_option
 from raftsim.cli.printing import run_output, terminal, text_timeline
@@ -42,7 +43,7 @@ def show(*, scenario: str, seed: int) -> int:
     columns = max(_WIDTH[0], min(shutil.get_terminal_size().columns, _WIDTH[1]))
     timeline = text_timeline.TextTimeline(loaded)
     report = run_simulated(loaded, seed, lambda _: None, (), timeline.look)
-    terminal.show(f"{styled(loaded.name, Style.BOLD)}  ({loaded.file}, seed {seed})")
+    terminal.show(f"{styled(loaded.name, Style.BOLD)}  ({escaped(loaded.file)}, seed {seed})")
     if loaded.about:
         print("\n" + fill(loaded.about, columns, break_long_words=False, break_on_hyphens=False))
     if loaded.paper:

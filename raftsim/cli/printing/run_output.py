@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from raftsim.base.quoting import escaped
 from raftsim.base.tiers import AGENT
 from raftsim.cli.printing.results import label_style, result_line, suggestion
 from raftsim.cli.printing.terminal import Style, role_style, styled, wrapped
@@ -56,7 +57,7 @@ def _details(report: Report) -> list[str]:
         is_live = report.virtual_s is None
         return [statistics(report), *(evidence(report) if is_live else ())]
     location = f"{report.file}:{report.line}: " if report.line and not report.file.startswith(INLINE_PREFIX) else ""
-    return [f"{location}{report.reason}", statistics(report)]
+    return [f"{escaped(location)}{report.reason}", statistics(report)]
 
 
 def ending(report: Report, replay: str) -> list[str]:
@@ -80,7 +81,7 @@ def brief_verdict_lines(report: Report, replay: str) -> list[str]:
 
 def summary(reports: Sequence[Report]) -> list[str]:
     """Return one line per run, with its verdict and file."""
-    return [result_line(LABELS[report.verdict], report.file, margin=8) for report in reports]
+    return [result_line(LABELS[report.verdict], escaped(report.file), margin=8) for report in reports]
 
 
 def totals(reports: Sequence[Report], wall_s: float, skipped: int = 0) -> str:
