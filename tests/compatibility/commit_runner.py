@@ -9,12 +9,11 @@ import subprocess
 import sys
 import tarfile
 from collections.abc import Iterable
-from io import BytesIO
 from pathlib import Path
 
-from tests.compatibility.stored import COMMIT_INPUTS, HERE, STORED_HTTP_PORT, extract
+from tests.compatibility.releases import REPOSITORY, archive_of
+from tests.compatibility.stored import COMMIT_INPUTS, STORED_HTTP_PORT, extract
 
-REPOSITORY = HERE.parents[1]
 PORT_OPTIONS = (f"-http-port={STORED_HTTP_PORT}", f"-rpc-port={STORED_HTTP_PORT + 1}")
 SWAP_STATE = "raftsim.server.storage.quorum_recovery._swap_state"  # where a recovery starts to replace the log
 
@@ -46,8 +45,7 @@ class CommitRunner:
         }
 
     def check_out(self) -> None:
-        archive = subprocess.check_output(["git", "-C", REPOSITORY, "archive", self._commit])
-        with tarfile.open(fileobj=BytesIO(archive)) as source:
+        with archive_of(self._commit) as source:
             extract(source, self.source)
         for scenario in COMMIT_INPUTS.glob("*.yaml"):
             shutil.copy(scenario, self.work)

@@ -5,7 +5,7 @@ from contextlib import ExitStack
 import pytest
 
 from tests.agent.rebuilds import INITIAL, Site
-from tests.compatibility.test_rolling_upgrade import source_of
+from tests.compatibility.releases import source_of
 from tests.polling import wait_until
 
 pytestmark = [pytest.mark.upgrade, pytest.mark.live]

@@ -12,7 +12,7 @@ from tests.acceptance.procedures import membership, recovery
 from tests.acceptance.procedures.agent_deployment import AgentDeployment
 from tests.acceptance.procedures.styles import INITIAL, STYLES
 from tests.acceptance.procedures.writers import Writers, writing_to
-from tests.compatibility.test_rolling_upgrade import source_of
+from tests.compatibility.releases import source_of
 from tests.polling import wait_until
 
 pytestmark = [pytest.mark.upgrade, pytest.mark.live]

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import io
 import json
 import os
 import re
 import signal
-import subprocess
 import sys
-import tarfile
 import urllib.request
 from collections import Counter
 from contextlib import AsyncExitStack
@@ -20,36 +17,20 @@ from typing import Any
 
 import pytest
 
-import raftsim
 from raftsim.agent.free_ports import free_ports
 from raftsim.http.nomad_version import semantic_version
 from raftsim.sim.workload import Mix, with_values
 from tests.acceptance.historians import PATIENT, Historian, check_history, historian, until_all_succeed, work_beside
 from tests.agent.processes import PATIENCE_S, Running
-from tests.compatibility.stored import extract
+from tests.compatibility.releases import RELEASE_COMMITS, REPOSITORY, source_of
 from tests.polling import wait_until
 
-REPOSITORY = Path(raftsim.__file__).parents[1]
-*OLDER_RELEASES, PREVIOUS_RELEASE = "d331539", "693641c2", "f72e7d9f", "71616699", "26c18acb", "dee8deda"
+*OLDER_RELEASES, PREVIOUS_RELEASE = RELEASE_COMMITS
+LAST_WITHOUT_REMOVAL_RECORDS = "dee8deda"
 WRITERS = 16
 MIX = Mix("upgrade/", keys=60, gets=2, puts=8)  # Many keys keep per-key concurrency low enough to check.
 BETWEEN = 300  # operations between two changes
 SIGNALS = cycle([signal.SIGTERM, signal.SIGKILL])
-
-
-def source_of(commit: str, directory: Path) -> Path:
-    """The source of an earlier release, which runs with the dependencies of this one."""
-    try:
-        found = subprocess.run(
-            ["git", "-C", str(REPOSITORY), "archive", commit, "raftsim"], capture_output=True, check=False
-        )
-    except FileNotFoundError:
-        pytest.skip("git isn't installed")
-    if found.returncode:
-        pytest.skip(f"commit {commit} is not in this clone: {found.stderr.decode().strip()}")
-    with tarfile.open(fileobj=io.BytesIO(found.stdout)) as archive:
-        extract(archive, directory)
-    return directory
 
 
 class UpgradedServer:
@@ -184,7 +165,7 @@ async def test_upgrade_under_load_loses_no_writes(commit: str, tmp_path: Path) -
 @pytest.mark.upgrade
 @pytest.mark.timeout(1_200)
 async def test_removals_during_an_upgrade_stay_in_effect(tmp_path):
-    await check_under_load(upgrade_with_removals, PREVIOUS_RELEASE, tmp_path, size=5, rejoins=True)
+    await check_under_load(upgrade_with_removals, LAST_WITHOUT_REMOVAL_RECORDS, tmp_path, size=5, rejoins=True)
 
 
 async def check_under_load(procedure, commit, tmp_path, *, size, rejoins):

@@ -15,8 +15,9 @@ import pytest
 
 from raftsim.agent.free_ports import free_ports
 from raftsim.client import Client
+from tests.compatibility.releases import REPOSITORY, source_of
 from tests.compatibility.stored import raftsim
-from tests.compatibility.test_rolling_upgrade import REPOSITORY, UpgradedServer, source_of
+from tests.compatibility.test_rolling_upgrade import UpgradedServer
 from tests.polling import wait_until
 
 pytestmark = [pytest.mark.live, pytest.mark.upgrade]

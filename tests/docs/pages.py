@@ -27,6 +27,9 @@ _FENCE = re.compile(r"(`{3,})(.*)")
 PROMPT = "$ "
 CONTINUED = "> "
 INTERRUPT = "^C"
+# The README's examples use the demo from its first command, which test_first_command.py runs.
+START_DEMO = "```console terminal=1 varies\n$ raftsim demo\n…\n==> …Ctrl-C to stop…\n```\n"
+STOP_DEMO = "```console terminal=1 varies\n^C\n…\n==> Stopping...\n```\n"
 
 
 @dataclass(slots=True)
@@ -77,9 +80,13 @@ class Block:
 
 def blocks(page: Path) -> list[Block]:
     """All fenced blocks of a page, in order."""
+    return parse_blocks(page.read_text(), str(page))
+
+
+def parse_blocks(text: str, page: str = "a page") -> list[Block]:
     found: list[Block] = []
     fence = ""
-    for number, line in enumerate(page.read_text().splitlines(), 1):
+    for number, line in enumerate(text.splitlines(), 1):
         if fence:
             if line == fence:
                 fence = ""

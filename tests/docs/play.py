@@ -17,10 +17,11 @@ import stat
 import sys
 import time
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
+from typing import TypeVar
 
 from raftsim.agent.free_ports import reserve
 from raftsim.local_cluster.cluster import LocalCluster
@@ -66,19 +67,29 @@ class Difference:
         )
 
 
+@dataclass(frozen=True, slots=True)
+class Installation:
+    """What a page's commands run with. `command` replaces `raftsim`."""
+
+    source: Path = REPOSITORY
+    scenarios: Path = REPOSITORY / "scenarios"
+    command: tuple[str, ...] = field(default_factory=forked.command)
+    variables: Mapping[str, str] = field(default_factory=dict)
+
+
 class Player:
-    def __init__(self, directory: Path, decoy: Decoy | None) -> None:
+    def __init__(self, directory: Path, decoy: Decoy | None, installation: Installation) -> None:
         home = directory / "home"
         self._state = home / ".local" / "state" / "raftsim"
         self._work = directory / "work"
         self._bin = directory / "bin"
         for folder in (home, self._work, self._bin):
             folder.mkdir()
-        (self._work / "scenarios").symlink_to(REPOSITORY / "scenarios")
+        (self._work / "scenarios").symlink_to(installation.scenarios)
         self._home = str(home)
         self._base = _free_ports()
         addresses = decoy.addresses() if decoy else {"NOMAD_ADDR": f"http://127.0.0.1:{self._base}"}
-        self._environment = addresses | self._make_environment()
+        self._environment = {**addresses, **self._make_environment(installation), **installation.variables}
         self._shell = Shell(self._work, self._environment)
         self._terminals: dict[str, Terminal] = {}
         self._terminal_setup: defaultdict[str, list[str]] = defaultdict(list)
@@ -86,9 +97,7 @@ class Player:
     def play(self, block: Block) -> Iterator[Difference]:
         """Run the commands of `block`, or write its file. Yields the commands whose output differs."""
         if "file" in block.options:
-            text = "\n".join(block.body) + "\n"
-            directory = self._shell.run("pwd").splitlines()[-1]
-            Path(directory, block.options["file"]).write_text(self._outward(text))
+            self._write_file(block)
         elif block.language == "console":
             terminal = block.options.get("terminal")
             for command in block.commands():
@@ -114,15 +123,20 @@ class Player:
             os.kill(pid, signal.SIGKILL)
         return left
 
+    def _write_file(self, block: Block) -> None:
+        text = "\n".join(block.body) + "\n"
+        directory = self._shell.run("pwd").splitlines()[-1]
+        Path(directory, block.options["file"]).write_text(self._outward(text))
+
     def _type(self, command: Command) -> str:
         assert command.text is not None, "output without a command"
         return self._inward(self._shell.run(self._outward(command.text)))
 
-    def _watch(self, name: str, command: Command, block: Block) -> str | None:
-        """Wait until a terminal shows the expected output. Returns None, or the output if it differs."""
+    def _send(self, name: str, command: Command) -> bool:
+        """Type a command in a terminal. Returns False if it only sets variables, and so has no output."""
         if command.text is not None and command.text.startswith("eval "):
             self._terminal_setup[name].append(self._outward(command.text))
-            return None
+            return False
         if command.text == INTERRUPT:
             self._terminals[name].interrupt()
         elif command.text is not None:
@@ -131,6 +145,12 @@ class Player:
             self._terminals[name] = Terminal(
                 self._outward(command.text), self._work, self._environment, self._terminal_setup[name]
             )
+        return True
+
+    def _watch(self, name: str, command: Command, block: Block) -> str | None:
+        """Wait until a terminal shows the expected output. Returns None, or the output if it differs."""
+        if not self._send(name, command):
+            return None
         screen = self._terminals[name].screen
         wanted = pattern(command.output, varies=block.varies)
         deadline = time.monotonic() + COMMAND_TIMEOUT_S
@@ -156,16 +176,16 @@ class Player:
         text = _NOT_SHOWN.sub("", text)
         return text.replace(self._home, SHOWN_HOME).replace(str(self._work), f"{SHOWN_HOME}/work")
 
-    def _make_environment(self) -> dict[str, str]:
+    def _make_environment(self, installation: Installation) -> dict[str, str]:
         wrapper = self._bin / "raftsim"
         http = f"-http-port={self._base}"
         ports = f"{http} -rpc-port={self._base + 1}"
-        wrapper.write_text(_WRAPPER.format(raftsim=shlex.join(forked.command()), http=http, ports=ports))
+        wrapper.write_text(_WRAPPER.format(raftsim=shlex.join(installation.command), http=http, ports=ports))
         wrapper.chmod(wrapper.stat().st_mode | stat.S_IXUSR)
         return {
             "TERM": "dumb",  # pages show lines of plain text, without colors or redrawing
             "PATH": f"{self._bin}:{Path(sys.executable).parent}:{os.environ['PATH']}",
-            "PYTHONPATH": str(REPOSITORY),  # the code of this checkout, even if another version is installed
+            "PYTHONPATH": str(installation.source),  # even if another version is installed
             "HOME": self._home,
             "RAFTSIM_HOME": str(self._state),
             # Otherwise, a page's pytest deletes the files of earlier test runs, which can take minutes.
@@ -175,15 +195,20 @@ class Player:
         }
 
 
+P = TypeVar("P", bound=Player)
+
+
 @contextmanager
-def player(directory: Path, *, uses_default_address: bool = False) -> Iterator[Player]:
+def player(
+    directory: Path, kind: type[P], installation: Installation, *, uses_default_address: bool = False
+) -> Iterator[P]:
     """A player for one page. Raises AssertionError if the page left a program running or reached the decoy.
 
     With `uses_default_address`, NOMAD_ADDR points to the page's first port instead of the decoy.
     """
     with ExitStack() as stack:
         decoy = stack.enter_context(Decoy())
-        made = Player(directory, None if uses_default_address else decoy)
+        made = kind(directory, None if uses_default_address else decoy, installation)
         left: list[str] = []
         stack.callback(lambda: left.extend(made.close()))
         yield made
@@ -192,10 +217,10 @@ def player(directory: Path, *, uses_default_address: bool = False) -> Iterator[P
         assert not left, f"the page does not stop: {', '.join(left)}"
 
 
-def differences(page: Path, directory: Path, *, uses_default_address: bool = False) -> list[Difference]:
+def differences(page: Path, directory: Path) -> list[Difference]:
     """Play a whole page. Returns the commands whose output differs."""
     found: list[Difference] = []
-    with player(directory, uses_default_address=uses_default_address) as made:
+    with player(directory, Player, Installation()) as made:
         try:
             for block in blocks(page):
                 found += made.play(block)

@@ -18,7 +18,8 @@ from pathlib import Path
 
 COMMAND_TIMEOUT_S = 180.0  # The README's property test can take over a minute on a busy machine.
 _MARK = "--end-of-command--"
-_END = re.compile(rf"\n?{_MARK} (\d+)\n")
+_PRINT_END = rf"""printf '\n{_MARK} %d %s\n' $? "${{PIPESTATUS[*]}}" """
+_END = re.compile(rf"\n?{_MARK} (\d+) ([\d ]+)\n")
 
 
 class Screen:
@@ -61,17 +62,20 @@ class Shell:
         self._screen = Screen()
         self._process = _start(["bash", "--norc", "--noprofile"], self._screen, directory, environment)
         self._status = 0
+        self.exit_codes: tuple[int, ...] = ()  # of each program in the last pipeline
 
     def run(self, command: str) -> str:
         """Run `command` and return its output. Raises AssertionError if it does not end in time."""
         assert self._process.stdin is not None
-        line = f"{{ (exit {self._status})\n{command}\n}} </dev/null\nprintf '\\n{_MARK} %d\\n' $?\n"
+        line = f"{{ (exit {self._status})\n{command}\n}} </dev/null\n{_PRINT_END}\n"
         self._process.stdin.write(line.encode())
         self._process.stdin.flush()
         end = self._screen.read_until(_END, COMMAND_TIMEOUT_S)
         assert end is not None, f"no end of: {command}\nIt printed:\n{self._screen.text}"
         output, self._screen.text = self._screen.text[: end.start()], self._screen.text[end.end() :]
         self._status = int(end[1])
+        codes = tuple(map(int, end[2].split()))
+        self.exit_codes = codes if codes[-1] == self._status else (self._status,)  # A definition runs no pipeline.
         return output
 
     def close(self) -> None:
@@ -88,6 +92,10 @@ class Terminal:
         self.screen = Screen()
         script = "\n".join([*setup, f"exec {command}"])
         self._process = _start(["bash", "-c", script], self.screen, directory, environment)
+
+    @property
+    def exit_code(self) -> int | None:
+        return self._process.poll()
 
     def interrupt(self) -> None:
         """Send SIGINT, as Ctrl-C does."""

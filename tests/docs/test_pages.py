@@ -8,7 +8,7 @@ import pytest
 
 from raftsim.base.manual import scenarios_of
 from raftsim.cli.main import main
-from tests.docs.pages import PAGES, REPOSITORY, blocks, is_live, name_of
+from tests.docs.pages import PAGES, REPOSITORY, START_DEMO, STOP_DEMO, blocks, is_live, name_of
 from tests.docs.play import differences, needs
 
 # The index, pages that other tests compare with the code, and benchmarks.
@@ -34,11 +34,8 @@ NOTHING_TO_RUN = {
     "reference/test-fixtures.md",
     "benchmarks.md",
 }
-# The README's examples use the demo from its first command, which test_first_command.py runs.
-START_DEMO = "```console terminal=1 varies\n$ raftsim demo\n…\n==> …Ctrl-C to stop…\n```\n"
 # The reader starts in a clone, whose pytest settings need plugins that aren't installed yet.
 CLONE_SETTINGS = "```toml file=pyproject.toml\n[tool.pytest.ini_options]\naddopts = '-p not_installed'\n```\n"
-STOP_DEMO = "```console terminal=1 varies\n^C\n…\n==> Stopping...\n```\n"
 
 
 def play(page: Path, directory: Path) -> None:

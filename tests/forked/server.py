@@ -12,6 +12,7 @@ import signal
 import socket
 import sys
 import time
+import warnings
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -88,6 +89,8 @@ def _run(
     os.environ.clear()
     os.environ.update(environment)
     time.tzset()
+    if environment.get("PYTHONWARNINGS") == "error":  # Python only reads this variable when it starts.
+        warnings.simplefilter("error")
     sys.argv[1:] = arguments
     sys.path[0] = directory
     stdout: Any = sys.stdout

@@ -1,0 +1,47 @@
+"""Records the exit codes of a released manual: `python -m tests.compatibility.manuals.exit_codes COMMIT[/PAGE]...`
+
+The commands run with that release's own code. The file has the ones that didn't exit with 0, by page and line.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from benchmarks.isolation import isolate
+from tests.compatibility.manuals.pages import Page, released_pages
+from tests.compatibility.manuals.transcript import run_page
+from tests.compatibility.releases import source_of
+from tests.docs.play import Installation
+
+FILE = Path(__file__).with_name("exit_codes.json")
+
+
+def recorded() -> dict[str, dict[str, list[int]]]:
+    return json.loads(FILE.read_text())
+
+
+def record(page: Page, source: Path) -> None:
+    installation = Installation(source, source / "scenarios", (sys.executable, "-m", "raftsim"))
+    with TemporaryDirectory() as directory:
+        results = run_page(page, Path(directory), installation)
+    failures = {result.command.line: result.exit_codes for result in results if any(result.exit_codes)}
+    pages = sorted((recorded() | {page.name: failures}).items())
+    FILE.write_text("{\n" + ",\n".join(f"  {json.dumps(name)}: {json.dumps(codes)}" for name, codes in pages) + "\n}\n")
+
+
+def main(names: list[str]) -> None:
+    isolate()
+    with TemporaryDirectory() as directory:
+        for page in released_pages():
+            if page.commit in names or page.name in names:
+                source = Path(directory, page.commit)
+                if not source.exists():
+                    source_of(page.commit, source, paths=())
+                record(page, source)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
