@@ -147,7 +147,7 @@ def trials(session: nox.Session) -> None:
 
 @release_session
 def upgrade_soak(session: nox.Session) -> None:
-    """Test compatibility with each of the older releases."""
+    """Upgrade from each of the older releases, and run the examples in every released manual."""
     install_project(session, "dev")
     run_pytest(session, "-m", "upgrade and soak")
 

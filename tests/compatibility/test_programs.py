@@ -14,7 +14,7 @@ from tests.compatibility.manuals.pages import Page, changed_pages, released_page
 from tests.compatibility.manuals.public_results import problems_of
 from tests.compatibility.manuals.transcript import Result, run_page
 from tests.compatibility.releases import RELEASE_COMMITS, REPOSITORY, NoHistory, source_of
-from tests.docs.play import Installation
+from tests.docs.play import WARNINGS_AS_ERRORS, Installation
 
 pytestmark = pytest.mark.upgrade
 
@@ -32,8 +32,6 @@ SAMPLE = {
     "dee8deda/how-to/write-a-property-test",
     "dee8deda/how-to/write-a-state-machine",
 }
-# No example uses pytest-asyncio, which warns unless a project configures it.
-WARNINGS_AS_ERRORS = {"PYTHONWARNINGS": "error", "PYTEST_ADDOPTS": "-W error -p no:asyncio"}
 # An installation with --no-deps only has the dependencies of its own release.
 NEW_DEPENDENCIES = {"2bd6d195": ("cloudpickle", "msgspec")}
 

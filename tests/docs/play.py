@@ -33,6 +33,8 @@ from tests.docs.shell import COMMAND_TIMEOUT_S, Shell, Terminal
 from tests.isolation.decoy import Decoy
 
 SHOWN_HOME = "/home/you"
+# No example uses pytest-asyncio, which warns unless a project configures it.
+WARNINGS_AS_ERRORS = {"PYTHONWARNINGS": "error", "PYTEST_ADDOPTS": "-W error -p no:asyncio"}
 _FIRST = 4646
 _OFFSETS = sorted(step + kind for step in range(0, 50, 10) for kind in (0, 1))  # five servers of two ports each
 _SHOWN_PORT = re.compile(
@@ -220,7 +222,7 @@ def player(
 def differences(page: Path, directory: Path) -> list[Difference]:
     """Play a whole page. Returns the commands whose output differs."""
     found: list[Difference] = []
-    with player(directory, Player, Installation()) as made:
+    with player(directory, Player, Installation(variables=WARNINGS_AS_ERRORS)) as made:
         try:
             for block in blocks(page):
                 found += made.play(block)
