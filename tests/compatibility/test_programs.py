@@ -10,7 +10,7 @@ import pytest
 
 from tests.compatibility.manuals.changes import CORRECTIONS, REPLACEMENTS, Correction, with_replacements
 from tests.compatibility.manuals.exit_codes import recorded
-from tests.compatibility.manuals.pages import Page, changed_pages, released_pages
+from tests.compatibility.manuals.pages import Page, released_pages
 from tests.compatibility.manuals.public_results import problems_of
 from tests.compatibility.manuals.transcript import Result, run_page
 from tests.compatibility.releases import RELEASE_COMMITS, REPOSITORY, NoHistory, source_of
@@ -38,7 +38,7 @@ NEW_DEPENDENCIES = {"2bd6d195": ("cloudpickle", "msgspec")}
 
 def cases() -> list[object]:
     try:
-        pages = changed_pages()
+        pages = released_pages()
     except NoHistory as error:
         return [pytest.param(None, marks=pytest.mark.skip(reason=str(error)))]
     return [pytest.param(page, id=page.name, marks=() if page.name in SAMPLE else pytest.mark.soak) for page in pages]
@@ -98,9 +98,7 @@ def test_every_page_has_recorded_exit_codes(pages):
     assert recorded().keys() == {page.name for page in pages}
 
 
-@pytest.mark.usefixtures("pages")
-def test_listed_pages_and_replacements_are_in_use():
-    pages = changed_pages()
+def test_listed_pages_and_replacements_are_in_use(pages):
     corrected = {name for entry in CORRECTIONS for name in entry.lines}
     assert SAMPLE | corrected <= {page.name for page in pages}
     examples = "\n".join(line for page in pages for block in page.examples() for line in block.body)

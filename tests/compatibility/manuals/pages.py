@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import cache
 
 from tests.compatibility.releases import RELEASE_COMMITS, archive_of
-from tests.docs.pages import PAGES, REPOSITORY, START_DEMO, STOP_DEMO, Block, parse_blocks
+from tests.docs.pages import START_DEMO, STOP_DEMO, Block, parse_blocks
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,12 +44,6 @@ def released_pages() -> list[Page]:
     return [page for inputs, page in pages.items() if inputs]
 
 
-def changed_pages() -> list[Page]:
-    """Omit the pages whose examples and output are still in today's manual, because tests/docs runs them."""
-    current = {_inputs_and_outputs(path.read_text()) for path in (REPOSITORY / "README.md", *PAGES)}
-    return [page for page in released_pages() if _inputs_and_outputs(page.text) not in current]
-
-
 def _manual(commit: str) -> Iterator[Page]:
     with archive_of(commit, "README.md", "docs") as archive:
         for file in archive:
@@ -69,7 +63,3 @@ def _inputs(text: str) -> tuple[object, ...]:
         else (block.options.get("terminal"), *(command.text for command in block.commands()))
         for block in _runnable(text)
     )
-
-
-def _inputs_and_outputs(text: str) -> tuple[object, ...]:
-    return tuple((*block.options.items(), *block.body) for block in _runnable(text))
