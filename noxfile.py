@@ -204,7 +204,8 @@ def tlc(session: nox.Session) -> None:
     """Model-check the membership rules. With RAFTSIM_TLA_TOOLS, also check traces against etcd's specification."""
     install_project(session, "test")
     install_programs(session, "java")
-    session.install("--require-hashes", "--no-deps", "-r", ".ci/tlc-requirements.txt")
+    # uv would also demand hashes for the constraints in pyproject.toml.
+    session.run_install("pip", "install", "-q", "--require-hashes", "--no-deps", "-r", ".ci/tlc-requirements.txt")
     run_pytest(session, "-m", "tlc")
 
 
