@@ -18,23 +18,25 @@ CORE = ("raft", "server", "agent_sim/test_removals.py", "http/endpoints/test_ope
 # Plain `pytest`, which has to finish in about three minutes on two cores
 QUICK = (
     *CORE,
-    # The state machine, the wire format, the API, and known Raft bugs
-    "machine", "replicated", "network/wire", "http", "bugs",
+    # The state machine, the wire format, and the API
+    "machine", "replicated/test_simulation.py", "network/wire",
+    "http/endpoints", "http/cases/test_cases.py", "http/acl/test_outage.py",
     # Whole clusters with faults, which catch the protocol bugs that a single rule's test misses
-    "sim", "agent_sim", "bughunt/agent_swarm/test_promises.py", "testing/test_state_machine.py",
+    "sim", "agent_sim", "bugs", "bughunt/agent_swarm/test_promises.py",
     # Recovery, and the formats of earlier releases
     "agent/test_peers_json.py", "compatibility/test_messages.py", "compatibility/test_stored_since_0_5.py",
     # The bundled scenarios, the README's examples, and one smoke test for each tool
     "scenario/test_bundled.py", "scenario/test_outcomes.py", "docs/test_pages.py", "test_tools.py",
 )  # fmt: skip
-# Slow tests in those directories whose subject is the HTTP server or the simulator, rather than Raft or its API
+# Slow files in those directories that test neither the protocol nor the server
 NOT_QUICK = (
-    "http/filters", "http/acl/test_bounded_work.py", "http/test_client_connection.py", "http/test_http_server.py",
-    "agent_sim/test_network.py", "agent_sim/test_process.py", "agent_sim/test_world.py",
-    "sim/test_clients.py", "sim/test_network.py", "sim/test_reference_machine.py",
+    "agent_sim/test_determinism.py", "agent_sim/test_network.py", "agent_sim/test_process.py",
+    "agent_sim/test_world.py", "sim/test_clients.py", "sim/test_network.py", "sim/test_reference_machine.py",
+    "machine/test_record_reader.py",
 )  # fmt: skip
 
-_SUITES = {"core": CORE, "quick": QUICK}
+_SUITES = {"core": {TESTS / path for path in CORE}, "quick": {TESTS / path for path in QUICK}}
+_EXCEPTIONS = {TESTS / path for path in NOT_QUICK}
 
 
 def pytest_addoption(parser):
@@ -59,8 +61,7 @@ def _selected_suite(config):
 
 
 def _belongs_to(suite, file):
-    names = {path.relative_to(TESTS).as_posix() for path in (file, *file.parents) if path.is_relative_to(TESTS)}
-    return not names.isdisjoint(_SUITES[suite]) and names.isdisjoint(NOT_QUICK)
+    return file not in _EXCEPTIONS and not _SUITES[suite].isdisjoint((file, *file.parents))
 
 
 def pytest_ignore_collect(collection_path, config):

@@ -53,7 +53,6 @@ def test_page(page: Path, tmp_path: Path) -> None:
     play(page, tmp_path)
 
 
-@pytest.mark.integration
 @pytest.mark.live
 def test_readme_examples(tmp_path: Path) -> None:
     page = tmp_path / "README.md"
