@@ -9,8 +9,7 @@ import subprocess
 import sys
 import tomllib
 from itertools import combinations
-from types import SimpleNamespace
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 import pytest
 
@@ -46,11 +45,7 @@ def pytest_arguments(*selection):
         if "pytest" in programs and env["RAFTSIM_TEST_DEPTH"] != "default":
             runs.append(command[programs.index("pytest") + 1 :])
 
-    def ignore(*_):
-        pass
-
-    environment = SimpleNamespace(location="unused")
-    session = SimpleNamespace(run=record, install=ignore, log=ignore, posargs=[], env={}, virtualenv=environment)
+    session = Mock(run=record, posargs=[], env={}, **{"virtualenv.location": "unused"})
     installer = subprocess.CompletedProcess([], 0, "unused")
     with pytest.MonkeyPatch.context() as monkeypatch, patch("subprocess.run", return_value=installer):
         monkeypatch.chdir(ROOT)
