@@ -19,20 +19,20 @@ CORE = ("raft", "server", "agent_sim/test_removals.py", "http/endpoints/test_ope
 QUICK = (
     *CORE,
     # The state machine, the wire format, and the API
-    "machine", "replicated/test_simulation.py", "network/wire",
-    "http/endpoints", "http/cases/test_cases.py", "http/acl/test_outage.py",
+    "machine", "replicated/test_simulation.py", "network/wire", "http",
     # Whole clusters with faults, which catch the protocol bugs that a single rule's test misses
-    "sim", "agent_sim", "bugs", "bughunt/agent_swarm/test_promises.py",
+    "sim", "agent_sim", "bugs", "bughunt/agent_swarm/test_promises.py", "testing/test_membership_property.py",
     # Recovery, and the formats of earlier releases
     "agent/test_peers_json.py", "compatibility/test_messages.py", "compatibility/test_stored_since_0_5.py",
     # The bundled scenarios, the README's examples, and one smoke test for each tool
     "scenario/test_bundled.py", "scenario/test_outcomes.py", "docs/test_pages.py", "test_tools.py",
 )  # fmt: skip
-# Slow files in those directories that test neither the protocol nor the server
+# Slow files in those directories that don't test the protocol, the server, or the API's routes
 NOT_QUICK = (
     "agent_sim/test_determinism.py", "agent_sim/test_network.py", "agent_sim/test_process.py",
     "agent_sim/test_world.py", "sim/test_clients.py", "sim/test_network.py", "sim/test_reference_machine.py",
-    "machine/test_record_reader.py",
+    "machine/test_record_reader.py", "http/filters", "http/acl/test_bounded_work.py", "http/acl/test_nomad.py",
+    "http/test_client_connection.py", "http/test_http_server.py",
 )  # fmt: skip
 
 _SUITES = {"core": {TESTS / path for path in CORE}, "quick": {TESTS / path for path in QUICK}}
