@@ -39,4 +39,5 @@ def _digests(build: str, environment: dict[str, str]) -> list[str]:
     if run.returncode != 0:
         last_error = run.stderr.strip().splitlines()[-1:]
         raise Failure(": ".join([f"a test run with {build} exited with code {run.returncode}", *last_error]))
-    return [json.loads(line)["digest"] for line in run.stdout.splitlines()]
+    # Skip anything that the interpreter printed at startup.
+    return [json.loads(line[line.index("{") :])["digest"] for line in run.stdout.splitlines() if '"digest"' in line]

@@ -15,6 +15,7 @@ CRASHED = subprocess.CompletedProcess([], 70, "", "Traceback\nKeyError: 'n1'\n")
 KILLED = subprocess.CompletedProcess([], -11, '{"dig', "")
 
 
+@pytest.mark.usefixtures("unusual_interpreter")
 def test_build_is_kept_if_real_runs_agree(tmp_path, monkeypatch):
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     check_same_digests(tmp_path)
