@@ -9,6 +9,7 @@ import argparse
 import fcntl
 import hashlib
 import json
+import os
 import re
 import signal
 import subprocess
@@ -117,8 +118,10 @@ def run_session(session: str, log: Path, lock: IO[bytes]) -> Outcome:
     with tempfile.TemporaryDirectory() as directory, log.open("wb") as writer, log.open("rb") as reader:
         report = Path(directory, "report.json")
         command = (*NOX, "--sessions", session, "--report", str(report))
+        # An option such as --last-failed would let a session pass without running its tests.
+        environment = {name: value for name, value in os.environ.items() if name != "PYTEST_ADDOPTS"}
         # The session inherits the lock, so that it's still held if only this script is killed.
-        nox = subprocess.Popen(command, stdout=writer, stderr=writer, pass_fds=[lock.fileno()])
+        nox = subprocess.Popen(command, stdout=writer, stderr=writer, env=environment, pass_fds=[lock.fileno()])
         try:
             follow(nox, reader)
         except KeyboardInterrupt:

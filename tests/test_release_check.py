@@ -116,6 +116,15 @@ def test_skipped_and_unselected_sessions_do_not_pass():
     assert sessions_run() == "a"
 
 
+def test_options_in_the_environment_cannot_deselect_tests(monkeypatch):
+    monkeypatch.setenv("PYTEST_ADDOPTS", "--collect-only")
+    Path("build/test_b.py").write_text("def test(): assert False")
+    Path("build/b.sh").write_text(f"'{sys.executable}' -m pytest --disable-plugin-autoload build/test_b.py")
+    output = check("b")
+    assert "1 failed in" in output
+    assert verdicts(output) == [NOT_RUN, FAILED, NOT_RUN]
+
+
 def test_ctrl_c_prints_the_table_and_the_next_run_resumes():
     with check_waiting_in_b() as process:
         os.killpg(process.pid, signal.SIGINT)
