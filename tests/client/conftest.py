@@ -10,10 +10,10 @@ from tests.network.helpers import reserved_ports
 
 
 @pytest.fixture
-async def cluster(tmp_path: Path) -> AsyncIterator[Cluster]:
-    """Three live servers, a leader elected."""
+async def cluster(tmp_path: Path, request: pytest.FixtureRequest) -> AsyncIterator[Cluster]:
+    """Three live servers, a leader elected. An indirect parameter has the options for `Cluster`."""
     with reserved_ports(3) as ports:
-        made = Cluster(tmp_path, ports, steady=False)
+        made = Cluster(tmp_path, ports, **getattr(request, "param", {}))
         await made.start()
         await made.leader()
         yield made

@@ -15,7 +15,12 @@ from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from tests.client.helpers import IMPATIENT, QUICK, address, addresses
 from tests.network.cluster import Cluster
+from tests.network.helpers import BOUND_S
 from tests.polling import eventually
+
+# These tests hold through any number of elections, and their clients retry for as long as those take.
+with_elections = pytest.mark.parametrize("cluster", [{"steady": False}], ids=["elections"], indirect=True)
+PERSISTENT = replace(QUICK, timeout_s=BOUND_S)
 
 
 async def test_variables_are_put_read_listed_and_deleted(cluster: Cluster) -> None:
@@ -94,6 +99,7 @@ async def test_client_reconnects_to_leader(cluster: Cluster) -> None:
         await client.put("key", {})
 
 
+@with_elections
 async def test_increments_are_applied_once_while_leaders_crash(cluster: Cluster) -> None:
     """Each number is written by exactly one writer: no command was applied twice, and none was lost."""
     taken: list[int] = []
@@ -111,7 +117,7 @@ async def test_increments_are_applied_once_while_leaders_crash(cluster: Cluster)
     def reached(number: int) -> bool:
         return len(taken) >= number
 
-    clients = [Client(addresses(cluster), settings=QUICK) for _ in range(3)]
+    clients = [Client(addresses(cluster), settings=PERSISTENT) for _ in range(3)]
     writers = [asyncio.ensure_future(count(client)) for client in clients]
     for number in (50, 120):
         await eventually(partial(reached, number), f"{number} increments")
@@ -143,6 +149,7 @@ async def test_watch_yields_existing_variables_and_then_changes(cluster: Cluster
         await changes.aclose()  # type: ignore[attr-defined]
 
 
+@with_elections
 async def test_watch_is_monotonic_across_crashes(cluster: Cluster) -> None:
     last, seen = 60, []
 
@@ -153,7 +160,10 @@ async def test_watch_is_monotonic_across_crashes(cluster: Cluster) -> None:
             if seen[-1] == last:
                 return
 
-    async with Client(addresses(cluster), settings=QUICK) as client, Client(addresses(cluster)) as writer:
+    async with (
+        Client(addresses(cluster), settings=PERSISTENT) as client,
+        Client(addresses(cluster), timeout_s=BOUND_S) as writer,
+    ):
         watching = asyncio.ensure_future(watch(client))
         for number in range(last + 1):
             await writer.put("count", {"n": str(number)})
@@ -162,7 +172,7 @@ async def test_watch_is_monotonic_across_crashes(cluster: Cluster) -> None:
                 await cluster.stop(gone)
                 await cluster.leader(gone)
                 await cluster.start(gone)
-        await asyncio.wait_for(watching, 20)
+        await asyncio.wait_for(watching, BOUND_S)
     assert seen == sorted(set(seen))
 
 

@@ -13,6 +13,7 @@ from raftsim.machine.variables import Variables
 from raftsim.network.faults import Faults
 from raftsim.network.live_server import LiveServer
 from raftsim.raft.config import Server, initial
+from raftsim.raft.election import reset_election_timer
 from raftsim.raft.log import bootstrapped
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
@@ -81,6 +82,14 @@ class Cluster:
     async def stop(self, *ids: str) -> None:
         for id in ids or list(self.servers):
             await self.servers.pop(id).stop()
+
+    def change_settings(self, id: str, settings: Settings) -> None:
+        """Give a running server other timeouts, which start now."""
+        server = self.servers[id]
+        assert server.faults is not None
+        server._node.raft.settings = settings
+        reset_election_timer(server._node.raft, server.faults.clock.now())
+        server.faults.clock.schedule_turn()
 
     async def leader(self, *besides: str) -> str:
         def ready() -> list[str]:

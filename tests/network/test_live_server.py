@@ -30,7 +30,7 @@ from raftsim.raft.errors import Diverged, EntriesLost, ProtocolViolation
 from raftsim.raft.log import bootstrapped
 from raftsim.raft.messages import Append
 from raftsim.raft.output import Write
-from raftsim.raft.roles import FOLLOWER
+from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.server.discovery_view import BOOTSTRAPPING, LEADERLESS, LED, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.operator_restore import restore_steps
@@ -63,6 +63,19 @@ async def led_by_n1(path: Path, ports: list[int]) -> Cluster:
     assert await cluster.leader() == "n1"
     await cluster.agreed()
     return cluster
+
+
+async def time_out_n1(cluster: Cluster) -> None:
+    """Wait for n1 to step down by itself, and for n2 to replace it.
+
+    Only one server has short timeouts at any moment, so a stall can't cause another election.
+    """
+    cluster.change_settings("n1", SETTINGS)
+    await eventually(lambda: cluster.servers["n1"].node.status()["role"] != LEADER)
+    cluster.change_settings("n1", patient(SETTINGS))
+    cluster.change_settings("n3", replace(patient(SETTINGS), stickiness=False))
+    cluster.change_settings("n2", replace(SETTINGS, check_quorum=False))
+    assert await cluster.leader("n1") == "n2"
 
 
 @pytest.mark.parametrize("factory", LOOPS)
@@ -113,15 +126,15 @@ def test_cluster_lifecycle(factory: Callable[[], asyncio.AbstractEventLoop], tmp
 
 
 async def test_isolated_leader_is_replaced_and_rejoins_as_a_follower(tmp_path: Path, ports: list[int]) -> None:
-    cluster = Cluster(tmp_path, ports, steady=False)
-    await cluster.start()
-    old = await cluster.leader()
+    cluster = await led_by_n1(tmp_path, ports)
+    old, new = "n1", "n2"
     made = cluster.servers[old].faults
     assert made is not None
     faults = made.links
     faults.block(set(cluster.servers) - {old})
     waiting = asyncio.create_task(cluster.put(old, "lost"))
-    new = await cluster.leader(old)
+    await eventually(lambda: cluster.servers[old].node.status()["pending_requests"])
+    await time_out_n1(cluster)
     assert await waiting == Outcome(UNKNOWN, reason=LEADERSHIP_LOST)
     assert (await cluster.put(new, "kept")).kind == OK
     assert faults.dropped > 0
@@ -177,19 +190,20 @@ async def test_leader_whose_disk_hangs_is_replaced(
     tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The server keeps running, and becomes a follower once the disk recovers (B17)."""
-    cluster = Cluster(tmp_path, ports, steady=False)
-    await cluster.start()
-    old = await cluster.leader()
-    disk_recovered = threading.Event()
+    cluster = await led_by_n1(tmp_path, ports)
+    old, new = "n1", "n2"
+    disk_hangs, disk_recovered = threading.Event(), threading.Event()
     append = cluster.data[old].append
 
     def hang(writes: Sequence[Write]) -> None:
+        disk_hangs.set()
         assert disk_recovered.wait(BOUND_S)
         append(writes)
 
     monkeypatch.setattr(cluster.data[old], "append", hang)
     waiting = asyncio.create_task(cluster.put(old, "waiting"))
-    new = await cluster.leader(old)
+    await eventually(disk_hangs.is_set)
+    await time_out_n1(cluster)
     assert (await cluster.put(new, "kept")).kind == OK
     assert cluster.servers[old].node.status()["role"] == FOLLOWER
     disk_recovered.set()
@@ -349,13 +363,16 @@ async def test_large_restore_reaches_all_servers_and_survives_a_restart(cluster:
 
 
 async def test_lease_read_skips_heartbeat_round(cluster: Cluster) -> None:
-    cluster.steady = False  # With leases, a new server doesn't vote until its election timeout has passed.
-    cluster.settings = replace(SETTINGS, lease_reads=True, fast_failover=False)
-    await cluster.start()
+    leases = cluster.settings = replace(SETTINGS, lease_reads=True, fast_failover=False)
+    await cluster.start("n1")
+    cluster.settings = SETTINGS  # With leases, a new server doesn't vote until its election timeout has passed.
+    await cluster.start("n2", "n3")
     leader = cluster.servers[await cluster.leader()]
+    for id in cluster.servers:
+        cluster.change_settings(id, patient(leases))
     assert (await cluster.put("n1", "a")).kind == OK
     raft = leader._node.raft
-    for _ in range(1000):  # a heartbeat may interfere, and a busy machine may lose the lease
+    for _ in range(1000):  # a heartbeat may interfere
         round = raft.round
         assert await read(leader, "a", stale=False) == "a"
         if raft.round == round:
