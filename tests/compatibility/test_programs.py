@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests import forked
 from tests.compatibility.manuals.changes import CORRECTIONS, REPLACEMENTS, Correction, with_replacements
 from tests.compatibility.manuals.exit_codes import recorded
 from tests.compatibility.manuals.pages import Page, released_pages
@@ -44,16 +46,20 @@ def cases() -> list[object]:
     return [pytest.param(page, id=page.name, marks=() if page.name in SAMPLE else pytest.mark.soak) for page in pages]
 
 
-def installation_for(commit: str, directory: Path) -> Installation:
-    """Return today's code, with the release's scenario files and without the packages that it didn't need."""
-    release = source_of(commit, directory, paths=("scenarios",))
+def installation_for(page: Page, directory: Path) -> Installation:
+    """Return today's code, with the release's scenario files and without the packages that it didn't need.
+
+    A forked `raftsim` is faster, but it ignores PYTHONPATH and still sees those packages. So the sample doesn't fork.
+    """
+    command = (sys.executable, "-m", "raftsim") if page.name in SAMPLE else forked.command()
+    release = source_of(page.commit, directory, paths=("scenarios",))
     hidden = directory / "hidden"
     hidden.mkdir()
-    for later in RELEASE_COMMITS[RELEASE_COMMITS.index(commit) + 1 :]:
+    for later in RELEASE_COMMITS[RELEASE_COMMITS.index(page.commit) + 1 :]:
         for package in NEW_DEPENDENCIES.get(later, ()):
             (hidden / f"{package}.py").write_text(f"raise ModuleNotFoundError({package!r}, name={package!r})\n")
     variables = WARNINGS_AS_ERRORS | {"PYTHONPATH": f"{REPOSITORY}{os.pathsep}{hidden}"}
-    return Installation(scenarios=release / "scenarios", variables=variables)
+    return Installation(scenarios=release / "scenarios", command=command, variables=variables)
 
 
 def failures_of(page: Page, results: list[Result]) -> Iterator[str]:
@@ -74,7 +80,7 @@ def failures_of(page: Page, results: list[Result]) -> Iterator[str]:
 
 
 def check(page: Page, directory: Path) -> list[str]:
-    results = run_page(with_replacements(page), directory, installation_for(page.commit, directory / "release"))
+    results = run_page(with_replacements(page), directory, installation_for(page, directory / "release"))
     return list(failures_of(page, results))
 
 
@@ -109,9 +115,17 @@ def test_a_warning_fails_every_kind_of_program(tmp_path):
     files = "```python file=test_warns.py\nimport warnings\nwarnings.warn('old', DeprecationWarning)\n```\n"
     commands = "```console\n$ python test_warns.py\n$ pytest\n$ raftsim run test_warns.py\n```\n"
     page = Page(RELEASE_COMMITS[-1], "example.md", files + commands)
-    for result in run_page(page, tmp_path, installation_for(page.commit, tmp_path / "release")):
+    for result in run_page(page, tmp_path, installation_for(page, tmp_path / "release")):
         assert result.exit_codes != (0,)
         assert "DeprecationWarning: old" in result.output
+
+
+def test_later_dependencies_are_hidden_from_every_kind_of_program(tmp_path):
+    files = "```python file=test_imports.py\nimport msgspec\n```\n"
+    commands = "```console\n$ python test_imports.py\n$ pytest\n$ raftsim run test_imports.py\n```\n"
+    page = Page("dee8deda", "how-to/write-a-state-machine.md", files + commands)
+    for result in run_page(page, tmp_path, installation_for(page, tmp_path / "release")):
+        assert "ModuleNotFoundError: msgspec" in result.output
 
 
 def test_a_correction_only_excuses_its_problem_and_must_occur(monkeypatch):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import sys
+import warnings
 from typing import Any
 
 import click
@@ -60,6 +61,8 @@ class ClusterGroup(GoGroup):
 )
 def cluster() -> None:
     """Create, start, and inject faults into local clusters."""
+    # The servers are meant to outlive the command.
+    warnings.filterwarnings("ignore", r"subprocess \d+ is still running", ResourceWarning)
 
 
 @cluster.command("status", ("Get the status in a script", "raftsim cluster status -json"))
