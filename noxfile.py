@@ -71,6 +71,8 @@ def readme(session: nox.Session) -> None:
         markers = f"scaled and not (integration or soak or upgrade or {SPECIAL_NEEDS})"
         run_tests(session, *pytest, "--suite=quick", "-m", markers, depth="default")
         quick_start = "tests/docs/test_first_command.py::test_quick_start_launches_a_cluster[pip]"
+        # A dependency's new release must not change this verdict. The `downloads` session tries the newest versions.
+        session.env["PIP_CONSTRAINT"] = Path("constraints.txt").resolve().as_uri()
         run_tests(session, *pytest, "-n0", "-m", "downloads", quick_start)
 
 
