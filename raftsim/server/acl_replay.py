@@ -12,8 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from enum import Enum, auto
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_records import PREFIX
@@ -25,11 +24,10 @@ SCAN_SLICE: Final = 1024  # entries per slice, unless one of them is an ACL comm
 
 Allows = Callable[[dict[str, Any]], Slices[bool]]  # decides from the result of an "acl" query (acl_machine.py)
 
-
-class Verdict(Enum):
-    GRANTED = auto()
-    REVOKED = auto()  # The token had access, and an entry may have ended it.
-    UNKNOWN = auto()  # Nothing on this server gives the token access.
+GRANTED: Final = "granted"
+REVOKED: Final = "revoked"  # The token had access, and an entry may have ended it.
+UNDECIDED: Final = "undecided"  # Nothing on this server gives the token access.
+Verdict = Literal["granted", "revoked", "undecided"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,14 +54,14 @@ class AclReplay:
             yield
             existed, had_access = lookup["token"] is not None, has_access
             if not self._apply(index, entry):
-                return Verdict.REVOKED if had_access else Verdict.UNKNOWN
+                return REVOKED if had_access else UNDECIDED
             lookup = self.acl.query(query)
             has_access = yield from allows(lookup)
             if had_access and not has_access:
-                return Verdict.REVOKED
+                return REVOKED
             if existed and lookup["token"] is None:
-                return Verdict.UNKNOWN  # Recreating it with the same secret must not revive it.
-        return Verdict.GRANTED if has_access else Verdict.UNKNOWN
+                return UNDECIDED  # Recreating it with the same secret must not revive it.
+        return GRANTED if has_access else UNDECIDED
 
     def _apply(self, index: int, entry: Entry) -> bool:
         """Apply an entry, and return whether its effect is known."""
