@@ -24,6 +24,7 @@ from raftsim.bughunt.sweep.subjects import ScenarioSubject, Subject, Swarm
 from raftsim.bughunt.sweep.sweep_job import open_executor
 from raftsim.bughunt.sweep.tally import Tally
 from tests.bughunt.sweep import faulty_executors
+from tests.dask_cluster import call_with_dask
 
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 CRASH = ScenarioSubject("leader-crash.yaml", (SCENARIOS / "leader-crash.yaml").read_text())
@@ -47,22 +48,14 @@ def test_process_pool_matches_a_single_process(subject: Subject) -> None:
     assert alone.passed == len(seeds)
 
 
+def tally_on(executor_name):
+    with create_executor(executor_name) as executor:
+        return _plain(tally_of(CRASH, range(6), executor))
+
+
 @pytest.mark.integration
 def test_dask_cluster_matches_a_single_process() -> None:
-    distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed")
-    with (
-        distributed.LocalCluster(
-            n_workers=1,
-            threads_per_worker=1,
-            processes=False,
-            dashboard_address="127.0.0.1:0",
-            scheduler_kwargs={"dashboard": False},
-            host="127.0.0.1",
-            protocol="tcp",
-        ) as cluster,
-        create_executor(cluster.scheduler_address.replace("tcp://", "dask://")) as executor,
-    ):
-        assert _plain(tally_of(CRASH, range(6), executor)) == _plain(tally_of(CRASH, range(6), Inline()))
+    assert call_with_dask(tally_on) == _plain(tally_of(CRASH, range(6), Inline()))
 
 
 @pytest.mark.integration

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from concurrent.futures import Future
+from contextlib import redirect_stdout
+from io import StringIO
 from pathlib import Path
 
 import pytest
@@ -15,6 +17,7 @@ from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.cli.main import main
 from raftsim.grader.findings.stack_traces import Crash, read_crash, read_stacks
 from raftsim.grader.loading.state_facts import LOG
+from tests.dask_cluster import call_with_dask
 from tests.grader.feature_bugs import FULL_RAFT
 
 GOROUTINE = """goroutine 7 [chan send (durable), synctest bubble 1]:
@@ -160,22 +163,17 @@ def test_ctrl_c_does_not_cancel_process_pool_futures(monkeypatch) -> None:
     assert [future.cancelled() for future in futures] == [False]
 
 
+def result_on(executor_name, arguments):
+    with redirect_stdout(StringIO()) as output:
+        exit_code = main([*arguments, f"-executor={executor_name}"])
+    return exit_code, json.loads(output.getvalue())
+
+
 @pytest.mark.integration
 def test_dask_cluster_reports_the_same_findings(tmp_path, capsys) -> None:
-    distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed")
     file = tmp_path / "buggy.py"
     file.write_text(FULL_RAFT.read_text() + TWO_BUGS)
     arguments = ["test", str(file), "-keep-going", "-no-shrink", "-seeds=12", "-json", f"-dir={tmp_path}", "-j=1"]
     assert main(arguments) == 1
     expected = json.loads(capsys.readouterr().out)
-    with distributed.LocalCluster(
-        n_workers=1,
-        threads_per_worker=1,
-        processes=False,
-        dashboard_address="127.0.0.1:0",
-        scheduler_kwargs={"dashboard": False},
-        host="127.0.0.1",
-        protocol="tcp",
-    ) as cluster:
-        assert main([*arguments, f"-executor={cluster.scheduler_address.replace('tcp://', 'dask://')}"]) == 1
-    assert json.loads(capsys.readouterr().out) == expected
+    assert call_with_dask(result_on, arguments) == (1, expected)
