@@ -80,7 +80,9 @@ class Cluster:
             await self.servers[id].start()
 
     async def stop(self, *ids: str) -> None:
-        for id in ids or list(self.servers):
+        # A steady cluster's leader stops last. Otherwise, the others could elect a successor, and their longer logs
+        # would keep it from winning after a restart.
+        for id in ids or list(reversed(self.servers)):
             await self.servers.pop(id).stop()
 
     def change_settings(self, id: str, settings: Settings) -> None:
