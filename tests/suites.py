@@ -22,7 +22,8 @@ QUICK = (
     "machine", "replicated/test_simulation.py", "network/wire", "http",
     # Whole clusters with faults, which catch the protocol bugs that a single rule's test misses
     "sim", "agent_sim", "bugs", "bughunt/agent_swarm/test_promises.py", "testing/test_membership_property.py",
-    # Recovery, and the formats of earlier releases
+    # A failover on live servers, recovery, and the formats of earlier releases
+    "acceptance/test_failover.py",
     "agent/test_peers_json.py", "compatibility/test_messages.py", "compatibility/test_stored_since_0_5.py",
     # The bundled scenarios, the README's examples, and one smoke test for each tool
     "scenario/test_bundled.py", "scenario/test_outcomes.py", "docs/test_pages.py", "test_tools.py",
