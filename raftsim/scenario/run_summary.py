@@ -50,6 +50,7 @@ class RunSummarizer:
         self._now = 0.0
         self._leader_since: dict[str, float] = {}  # live runs only: when each current leader was elected
         self._leader_spans: list[Span] = []
+        self._missed_failover = False  # whether a whole failover happened between two observations
 
     def __call__(self, event: Event) -> None:
         self._now = event.time
@@ -64,12 +65,16 @@ class RunSummarizer:
 
     def on_state(self, now_s: float, _line: int, view: ObservedState) -> None:
         """Record which live servers are leaders."""
-        self._now = now_s
+        previous_s, self._now = self._now, now_s
         leaders = [name for name in view.leaders() if _has_majority(view.statuses[name])]
+        # If the successor is already there, the old leader may have failed at any time since the last observation.
+        is_missed = bool(leaders and self._leader_since) and self._leader_since.keys().isdisjoint(leaders)
+        self._missed_failover |= is_missed
+        end_s = previous_s if is_missed else now_s
         for name in leaders:
             self._leader_since.setdefault(name, now_s)
         for name in self._leader_since.keys() - leaders:
-            self._leader_spans.append(Span(name, LEADER, "", self._leader_since.pop(name), now_s))
+            self._leader_spans.append(Span(name, LEADER, "", self._leader_since.pop(name), end_s))
 
     def summarize(self, report: Report) -> str:
         """Return the summary. Call this after the run has ended."""
@@ -91,4 +96,4 @@ class RunSummarizer:
             elections=elections,
         )
         stall = longest_write_stall(calls_by_client(report.histories), self._now)
-        return downtime_summary(timeline, stall, is_live=report.virtual_s is None)
+        return downtime_summary(timeline, stall, is_live=report.virtual_s is None, is_bound=self._missed_failover)

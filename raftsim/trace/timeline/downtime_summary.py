@@ -19,9 +19,14 @@ def downtime_summary(
     duration_text: Callable[[float], str] = plain_duration,
     *,
     is_live: bool = False,
+    is_bound: bool = False,
 ) -> str:
-    """Summarize how long the cluster had no leader and how long writes were stalled."""
-    parts = [] if timeline is None else [_leadership(timeline, duration_text, is_live=is_live)]
+    """Summarize how long the cluster had no leader and how long writes were stalled.
+
+    Set `is_bound` if the timeline's gaps between leaders may be longer than the real ones.
+    """
+    gap_text = (lambda seconds: f"up to {duration_text(seconds)}") if is_bound else duration_text
+    parts = [] if timeline is None else [_leadership(timeline, gap_text, is_live=is_live)]
     if stall and stall.lasted_s >= MIN_STALL_S:
         suffix = "" if stall.served_again else ", until the end of the run"
         parts.append(f"writes stalled for {duration_text(stall.lasted_s)}{suffix}")
