@@ -18,7 +18,7 @@ def view_with(*leaders):
 @pytest.mark.parametrize(
     ("polls", "expected"),
     [
-        ([["a"], ["a"], ["b"], ["b"]], "No leader for up to 50 ms."),
+        ([["a"], ["a"], ["b"], ["b"]], "No leader for at most 50 ms."),
         ([["a"], [], [], ["b"]], "No leader for 100 ms."),
         ([[], ["a"], ["a"], ["a"]], "There was always a leader after the first election."),
     ],

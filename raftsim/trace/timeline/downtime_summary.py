@@ -25,7 +25,7 @@ def downtime_summary(
 
     Set `is_bound` if the timeline's gaps between leaders may be longer than the real ones.
     """
-    gap_text = (lambda seconds: f"up to {duration_text(seconds)}") if is_bound else duration_text
+    gap_text = (lambda seconds: f"at most {duration_text(seconds)}") if is_bound else duration_text
     parts = [] if timeline is None else [_leadership(timeline, gap_text, is_live=is_live)]
     if stall and stall.lasted_s >= MIN_STALL_S:
         suffix = "" if stall.served_again else ", until the end of the run"
