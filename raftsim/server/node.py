@@ -152,7 +152,6 @@ class Node:
         detector = self.failure_detector = FailureDetector(info, self.raft, Roster(info))
         self.standing = Standing(self.raft, clock, node_settings.dead_after_s)
         self.reachability = Reachability(info, self.raft, network, detector, self.standing)
-        self.reachability.sends_probes = node_settings.autopilot
         self.records = MemberRecords(
             self.raft, autopilot_machine, clock, detector, self.reachability, node_settings.dead_after_s
         )
@@ -299,7 +298,6 @@ class Node:
         """Ping the peers. Call this every PING_INTERVAL_S (see failure_detector.py)."""
         now = self.clock.now()
         self.failure_detector.ping(self.network, self.links.addresses, now)
-        self.reachability.sends_probes = True
         self.standing.tick(now)
         self.autopilot.check_early(now)
         self._turn_if_due()

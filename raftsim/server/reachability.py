@@ -22,15 +22,11 @@ from raftsim.server.ports import Network
 
 
 class Reachability:
-    """Sends probes as the leader, and forwards and answers them in any role.
-
-    `sends_probes` is only false in a simulation that has neither pings nor autopilot.
-    """
+    """Sends probes as the leader, and forwards and answers them in any role."""
 
     def __init__(
         self, info: PeerInfo, raft: Raft, network: Network, detector: FailureDetector, standing: Standing
     ) -> None:
-        self.sends_probes = False
         self._info = info
         self._raft = raft
         self._network = network
@@ -48,7 +44,7 @@ class Reachability:
         if self._was_suspended(now):
             self._awake_since = now
         self._last_tick = now
-        if self.sends_probes and now >= self._next_probes:
+        if now >= self._next_probes:
             self._send_probes(now)
 
     def _was_suspended(self, now: float) -> bool:
@@ -86,7 +82,7 @@ class Reachability:
 
     def _can_probe(self, link: tuple[str, str]) -> bool:
         infos = [self._detector.roster.info(id) for id in (self._raft.id, *link)]
-        return self.sends_probes and all(info is not None and info.peer_protocol >= REMOVALS_SINCE for info in infos)
+        return all(info is not None and info.peer_protocol >= REMOVALS_SINCE for info in infos)
 
     def receive(self, sender: str, probe: Probe, now: float) -> None:
         raft = self._raft
