@@ -11,14 +11,14 @@ from raftsim.base.tiers import AGENT
 from raftsim.report import code_section, diagnosis_section, linearizability_section, widgets
 from raftsim.report import sections as parts
 from raftsim.report.embedded_player import link, player
-from raftsim.report.formatting import clock
+from raftsim.report.formatting import clock, duration_text
 from raftsim.report.html import Html, tag
 from raftsim.report.html_document import html_document, kind, sign
 from raftsim.report.message_diagram import messages
 from raftsim.report.plan_section import PlanRun, plan_section
 from raftsim.report.report_model import Facts, OutputLine, Run
 from raftsim.report.run_diagram import timeline
-from raftsim.report.story import live_summary, omitted_text, story, summary
+from raftsim.report.story import live_summary, omitted_text, opening_s, story, summary
 
 MAX_DRAWN_RUNS: Final = 20  # number of runs above which passing runs don't get message diagrams
 EXPLANATIONS: Final = {
@@ -153,13 +153,14 @@ def _verdict(run: Run, title_tag: str) -> Html:
 
 
 def _overview(run: Run) -> Iterator[Html]:
-    """Render the event summary and a timeline of the entire run."""
+    """Render the event summary and the timeline. The wait for the first election is collapsed."""
     sentences, omitted = live_summary(run.facts) if run.trace is None else story(run.trace)
     remainder = tag("li", omitted_text(omitted), class_="aside") if omitted else None
     if sentences:
         yield tag("ol", *map(_sentence, sentences), remainder, class_="told story")
     if run.trace is not None:
-        yield widgets.scroll(timeline(run.facts, run.trace), "Timeline of the run")
+        from_s = opening_s(run.facts, run.trace)
+        yield timeline(run.facts, run.trace, from_s, run.trace.end_s)
         kinds = (
             ("append", "leader"),
             ("vote", "candidate"),
@@ -167,6 +168,9 @@ def _overview(run: Run) -> Iterator[Html]:
             ("step", "scenario steps"),
         )
         yield widgets.legend(kinds)
+        if from_s:
+            title = tag("summary", f"The wait for the first election ({duration_text(from_s)})")
+            yield tag("details", title, timeline(run.facts, run.trace, 0.0, run.trace.elections[0].time_s))
 
 
 def _sentence(line: OutputLine) -> Html:

@@ -44,6 +44,20 @@ def live_summary(facts: Facts) -> tuple[list[OutputLine], int]:
     return lines[:MAX_SENTENCES], len(lines[MAX_SENTENCES:])
 
 
+def opening_s(facts: Facts, trace: Trace) -> float:
+    """Return when the first leader began its campaign, or 0 if more than waiting happened before it won."""
+    if not trace.elections:
+        return 0.0
+    first = trace.elections[0]
+    times = (
+        *(line.time_s for step in facts.steps for line in step.told if line.wrong or (line.verb and _matters(line))),
+        *(fault.from_s for fault in trace.faults),
+        *(change.time_s for change in trace.change_results),
+        *(invariant.violation.time_s for invariant in trace.invariants if invariant.violation),
+    )
+    return 0.0 if any(time_s < first.time_s for time_s in times) else first.stood_s
+
+
 def _matters(line: OutputLine) -> bool:
     """Return whether a line belongs in the summary. Harmless steps and non-leader role changes are excluded."""
     if line.role:

@@ -30,4 +30,4 @@ def test_membership_changes(ending: str, entries: list[str], results: list[str])
     assert [result.label for result in trace.change_results] == results
     for result in trace.change_results:
         assert f"{result.text}." in [line.text for line in story(trace)[0]]
-        assert result.label in str(timeline(run.facts, trace))
+        assert result.label in str(timeline(run.facts, trace, 0.0, trace.end_s))
