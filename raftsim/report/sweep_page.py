@@ -91,7 +91,7 @@ def _coverage(sweep: SweepResult, labels: Mapping[str, str]) -> Html:
         (labels.get(fact, fact), f"{totals['seeds']:,}", str(totals["first_seed"]))
         for fact, totals in sweep["seen"].items()
     )
-    never = [tag("li", labels.get(fact, fact)) for fact in sweep["never_seen"]]
+    never = [tag("li", labels.get(fact, fact)) for fact in sweep["missed"]]
     return tag(
         "section",
         tag("h2", "Coverage"),

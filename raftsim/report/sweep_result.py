@@ -38,6 +38,7 @@ class SweepResult(TypedDict):
     failures: list[SweepFailure]  # worst first
     seen: dict[str, EventCoverage]
     never_seen: list[str]
+    missed: list[str]  # the events in `never_seen` that the subject could have caused
     events: int
     virtual_s: float
     work_s: float

@@ -144,7 +144,7 @@ def test_report_size_is_bounded() -> None:
 
 def test_interrupted_sweep_is_not_reported_as_passed() -> None:
     counts = {"done": 8, "passed": 8, "failed": 0, "vacuous": 0}
-    found = {"subject": "swarm", "seeds": [0, 9], **counts, "failures": [], "seen": {}, "never_seen": []}
+    found = {"subject": "swarm", "seeds": [0, 9], **counts, "failures": [], "seen": {}, "missed": []}
     text = Structure(index(found, {}, {})).text
     assert "STOPPED swarm" in text
     assert "8 of 8 seeds passed, 0 failed, 0 vacuous, 2 not run." in text

@@ -1,6 +1,7 @@
 """Sweeps, which run many seeds of a scenario or the swarm in parallel and summarize the results.
 
 - `subjects.py`: what a sweep can run
+- `possible_events.py`: the rare events that a scenario could cause
 - `sweep_job.py`: runs one sweep
 - `sweep_report.py`: writes a sweep's HTML reports
 - `process_pool.py`: runs the seeds in parallel

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 import traceback
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from time import perf_counter
@@ -18,6 +18,7 @@ from raftsim.bughunt.plans.run_plan import RunPlan
 from raftsim.bughunt.single_run.plan_runner import PlanRunner, swarm_of
 from raftsim.bughunt.swarm.coverage import SCENARIO_FACTS, Coverage
 from raftsim.bughunt.swarm.swarm_run import STORM_S
+from raftsim.bughunt.sweep.possible_events import possible_events
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, VACUOUS, Result
 from raftsim.scenario.language.load import PROGRAM, parse
 from raftsim.scenario.library import shell_quote
@@ -38,13 +39,17 @@ class Runnable(Protocol):
 
 
 class Subject(Runnable, Protocol):
-    """Something that a sweep can run. `name` is for display, and `facts` lists the rare events that can occur."""
+    """Something that a sweep can run. `name` is for display, and `facts` lists the rare events that it counts."""
 
     @property
     def name(self) -> str: ...
 
     @property
     def facts(self) -> Sequence[str]: ...
+
+    @property
+    def possible_facts(self) -> Collection[str]:
+        """The rare events that this subject could cause."""
 
     def identity(self) -> dict[str, Any]:
         """Return the values that must match for two sweeps to have the same subject."""
@@ -75,6 +80,10 @@ class Swarm:
     @property
     def facts(self) -> Sequence[str]:
         return swarm_of(self.tier).FACTS
+
+    @property
+    def possible_facts(self) -> Collection[str]:
+        return self.facts
 
     def identity(self) -> dict[str, Any]:
         custom_machine = {"machine": self.machine} if self.machine else {}
@@ -146,6 +155,10 @@ class ScenarioSubject:
     @property
     def name(self) -> str:
         return _parsed(self.text, self.file).name
+
+    @property
+    def possible_facts(self) -> Collection[str]:
+        return possible_events(_parsed(self.text, self.file))
 
     def identity(self) -> dict[str, Any]:
         return {"subject": self.file, "text": self.text, "mutant": self.mutant}

@@ -39,7 +39,8 @@ def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> SweepR
             for name, group in tally.ordered()
         ],
         "seen": {fact: {"seeds": count, "first_seed": first} for fact, (count, first) in sorted(tally.seen.items())},
-        "never_seen": never_seen(subject, tally),
+        "never_seen": [fact for fact in subject.facts if fact not in tally.seen],
+        "missed": missed(subject, tally),
         "events": tally.events,
         "virtual_s": round(tally.virtual_s, 6),
         "work_s": round(tally.work_s, 3),
@@ -68,6 +69,7 @@ def junit(subject: Subject, tally: Tally, wall_s: float, *, workers_failed: bool
     return document(f"raftsim sweep {subject.name}", cases, wall_s)
 
 
-def never_seen(subject: Subject, tally: Tally) -> list[str]:
-    """Return the rare events that didn't occur with any seed."""
-    return [fact for fact in subject.facts if fact not in tally.seen]
+def missed(subject: Subject, tally: Tally) -> list[str]:
+    """Return the rare events that the subject could have caused, but that didn't occur with any seed."""
+    possible = subject.possible_facts
+    return [fact for fact in subject.facts if fact in possible and fact not in tally.seen]

@@ -62,8 +62,8 @@ def _coverage_lines(job: SweepJob) -> list[str]:
         for fact in job.subject.facts
         if fact in tally.seen
     ]
-    rows += [("never seen", LABELS.get(fact, fact)) for fact in sweep_output.never_seen(job.subject, tally)]
-    return [described_list(rows), ""]
+    rows += [("never seen", LABELS.get(fact, fact)) for fact in sweep_output.missed(job.subject, tally)]
+    return [described_list(rows), ""] if rows else []
 
 
 def _total_lines(job: SweepJob, wall_s: float) -> list[str]:

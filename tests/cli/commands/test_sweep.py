@@ -37,7 +37,7 @@ def test_passing_sweep(home: Path, capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=0..4", "-j=2"]) == 0
     out = capsys.readouterr().out
     assert "PASS  leader-crash: 5 of 5 seeds passed, 0 failed, 0 vacuous" in out
-    assert "never seen" in out
+    assert "never seen" not in out
     assert [path.name for path in (home / "sweeps" / "leader-crash").iterdir()] == ["state.json"]
 
 
@@ -48,6 +48,7 @@ def test_json(capsys: Capture) -> None:
     assert (found["done"], found["passed"], found["failures"]) == (2, 2, [])
     assert found["seen"]
     assert set(found["seen"]).isdisjoint(found["never_seen"])
+    assert "joint configuration entered" in set(found["never_seen"]) - set(found["missed"])
 
 
 def test_single_swarm_seed_prints_its_random_choices(capsys: Capture) -> None:
@@ -56,6 +57,7 @@ def test_single_swarm_seed_prints_its_random_choices(capsys: Capture) -> None:
     drawn = next(line for line in out.splitlines() if line.startswith("Random choices: "))
     assert json.loads(drawn.removeprefix("Random choices: "))["weather"]
     assert "Digest: " in out
+    assert out.rindex("never seen") < out.index("PASS")
 
 
 def test_single_number_selects_one_seed(capsys: Capture) -> None:
@@ -74,7 +76,6 @@ def test_failures_include_a_replay_command(tmp_path: Path, capsys: Capture) -> N
     assert main(["sweep", SCENARIO, "-seeds=4..6", *arguments]) == 1
     out = capsys.readouterr().out
     assert "FAIL  3 seeds: exception\n    seed 4, RuntimeError: run 17 of n3 fell over" in out
-    assert out.rindex("never seen") < out.index("FAIL")
     assert f"Replay: raftsim run {SCENARIO} -seed=4\n" in out
     assert sorted(path.name for path in (tmp_path / "x").glob("seed-*")) == [f"seed-{seed}.json" for seed in (4, 5, 6)]
     kept = json.loads((tmp_path / "x" / "seed-5.json").read_text())

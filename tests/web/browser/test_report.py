@@ -104,7 +104,7 @@ async def test_sweep_index(visit: Visit, tmp_path: Path) -> None:
         "vacuous": 2,
         "failures": [{"verdict": verdict, "first_seed": 7, **failure} for verdict in ("failed", "vacuous")],
         "seen": {"leader deposed": {"seeds": 3, "first_seed": 1}},
-        "never_seen": ["disk wiped"],
+        "missed": ["disk wiped"],
     }
     file = tmp_path / "sweep.html"
     file.write_text(index(found, {7: "sweep-seed-7.html"}, {}))
