@@ -110,6 +110,7 @@ class Coverage:
         self._started: dict[str, float] = {}
         self._read_arrived: dict[str, float] = {}  # server -> when its last read arrived
         self._resumed: dict[str, float] = {}
+        self._slowed: set[str] = set()
         self._leader_terms: dict[str, int] = {}  # leader -> its term
         self._last_index: dict[str, int] = {}  # server -> its last log index, based on its writes
         self._configs: dict[str, Any] = {}
@@ -156,6 +157,8 @@ class Coverage:
 
     def _fault(self, _: str, __: float, fault: Any) -> None:
         self._count(STALE_DATA, fault[0] == "stale data")
+        if fault[0] == "slow apply":
+            self._slowed.add(fault[1])
 
     def _restore(self, node: str, now: float, _: Any) -> None:
         self._count(INSTALLED, now > self._started[node])  # a restore at startup is the server's own snapshot
@@ -195,14 +198,14 @@ class Coverage:
     def _read(self, node: str, now: float, _: Any) -> None:
         """Count a read that was served without a round of messages.
 
-        A round always takes time, unless the cluster has a single voter or the server has just resumed and is
-        processing its backlog.
+        A round always takes time, unless the cluster has a single voter or the server is processing a backlog
+        because it has just resumed or is slow.
         """
         config = self._configs.get(node)
         single_voter = config is None or len(config.voters) == 1
         took_no_time = self._read_arrived.get(node) == now
-        just_resumed = self._resumed.get(node) == now
-        self._count(BY_LEASE, not single_voter and took_no_time and not just_resumed)
+        has_backlog = self._resumed.get(node) == now or node in self._slowed
+        self._count(BY_LEASE, not single_voter and took_no_time and not has_backlog)
 
     def _resume(self, node: str, now: float, _: None) -> None:
         self._resumed[node] = now
