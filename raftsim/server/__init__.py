@@ -1,7 +1,8 @@
 """A complete server built around the Raft core. This package does no I/O, except in `storage`.
 
 Start with `node.py`, which connects the core, the state machine, and the interfaces to the outside world (`ports.py`).
-Its limits are in `node_settings.py`. The other modules are grouped by subject:
+Its limits are in `node_settings.py`, and `machine_layers.py` wraps its state machine. The other modules are grouped by
+subject:
 
 - requests: `requests.py` and `result_types.py` define them, and `request_router.py` routes them, using
   `pending_requests.py`, `leader_forwarding.py`, `read_requests.py`, `catch_up.py`, `session_binding.py`, and
@@ -13,8 +14,8 @@ Its limits are in `node_settings.py`. The other modules are grouped by subject:
 - membership: `member_records.py` gathers the evidence from `reachability.py` and `server_health.py`,
   `membership_planner.py` decides, and `autopilot.py` acts. `joining.py` is the joining server's side.
   `removal_checks.py` has the evidence that a removal waits for.
-- the leader's other work: `lock_expiry.py`, `token_expiry.py`, `restore_expiry.py`,
-  `root_key_activation.py`, `initial_config.py`
+- the leader's other work: `leader_duties.py` runs `lock_expiry.py`, `token_expiry.py`, `restore_expiry.py`,
+  `root_key_activation.py`, and `initial_config.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`
 - observability: `node_view.py`, `status_types.py`, `raft_status.py`, `latency_samples.py`, `change_events.py`,
   `secret_filter.py`, `committed_configurations.py`, `transfer_meter.py`, `transfer_text.py`

@@ -1,7 +1,7 @@
 """A complete server without I/O, which connects the Raft core, the state machine, and the three ports.
 
 The protocol receives every input immediately. Its output is drained and executed once per turn, so batches grow with
-the load.
+the load. `Node` has five parts: its constructor, the inputs, the turn, applying entries, and the wiring for requests.
 
 Invariant: messages that depend on a write are sent in order, and only after that write is durable.
 """
@@ -13,21 +13,8 @@ from collections.abc import Callable, Collection
 from random import Random
 from typing import Final
 
-from raftsim.machine.acl_machine import WithAcl
-from raftsim.machine.autopilot_config import WithAutopilot
-from raftsim.machine.base import (
-    Listener,
-    Machine,
-    SnapshotCheck,
-    apply_preparation,
-    lease_keeping,
-    leasing,
-    snapshot_check,
-)
-from raftsim.machine.boundary import Boundary, OnError
-from raftsim.machine.continuity import WithContinuity
-from raftsim.machine.sessions import Sessions
-from raftsim.machine.standard import is_standard
+from raftsim.machine.base import Listener, Machine
+from raftsim.machine.boundary import OnError
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, InstallReply, Message, VoteReply
@@ -44,15 +31,15 @@ from raftsim.raft.output import (
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
-from raftsim.server import peer_messages, requests
+from raftsim.server import requests
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.catch_up import CatchUp
 from raftsim.server.compaction import Compaction
 from raftsim.server.failure_detector import FailureDetector
-from raftsim.server.initial_config import InitialConfig
 from raftsim.server.joining import Standing
 from raftsim.server.latency_samples import LatencySamples
-from raftsim.server.lock_expiry import LockExpiry
+from raftsim.server.leader_duties import LeaderDuties
+from raftsim.server.machine_layers import MachineLayers
 from raftsim.server.member_records import MemberRecords
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.node_view import NodeView
@@ -66,17 +53,17 @@ from raftsim.server.read_requests import LocalHandlers
 from raftsim.server.removal_checks import RemovalChecks
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import REFUSED, Outcome, Relay, RelayReply, Request
-from raftsim.server.restore_expiry import RestoreExpiry
-from raftsim.server.rolling_upgrades import OldProtocolMachine, UpgradeGate
-from raftsim.server.root_key_activation import RootKeyActivation
+from raftsim.server.rolling_upgrades import UpgradeGate
 from raftsim.server.roster import Roster
 from raftsim.server.session_binding import SessionBinding
 from raftsim.server.snapshot_restore import SnapshotRestore
-from raftsim.server.token_expiry import TokenExpiry
 from raftsim.server.urgent_heartbeats import UrgentHeartbeats
 from raftsim.trace.events import APPLY, COMMIT, CONFIG, MEMORY, READ, RESTORE, ROLE, ROLLBACK, SEND, SYNCED, WRITE
 
 KINDS: Final = {RoleChanged: ROLE, ConfigChanged: CONFIG, Committed: COMMIT, DiskLost: MEMORY, RolledBack: ROLLBACK}
+# The backlog at which a server is considered far behind. It exceeds both the log that the default settings keep after a
+# snapshot and the capacity of the event stream.
+FAR_BEHIND_ENTRIES: Final = 16_384
 
 
 class Node:
@@ -108,94 +95,48 @@ class Node:
         copies_results: bool = False,
     ) -> None:
         self.info = info
-        self.raft = Raft(info.id, restored, settings, rng, clock.now())
-        self.catch_up = CatchUp(self.raft, restored.commit)
         self.disk = disk
         self.network = network
         self.clock = clock
-        self.latencies = LatencySamples(self.raft)
         self.observer = observer
-        self.applied_index = 0
-        self.apply_to = 0  # the highest index known to be committed
-        self.apply_batch = node_settings.apply_batch_entries
-        # The backlog, in entries, at which a server is considered far behind. It exceeds both the log that the default
-        # settings keep after a snapshot and the capacity of the event stream.
-        self.far_behind = 16_384
+
+        # The protocol
+        raft = self.raft = Raft(info.id, restored, settings, rng, clock.now())
         self.durable_seq = 0
         # Each list comes with the sequence number of the write that it's waiting for, and when the wait began.
         self.messages_after_sync: deque[tuple[int, float, list[Message]]] = deque()
-        self.links = PeerLinks(self.raft, network)
-        self.urgent_heartbeats = UrgentHeartbeats(self.raft, network)
-        self.has_standard_machine = is_standard(machine)
-        locks = leasing(machine)
-        lease_keeper = lease_keeping(machine)
-        self.replay = machine.replay if isinstance(machine, Sessions) else None
-        self.prepare_to_apply: Callable[[], bool] = apply_preparation(machine)
-        self.check_class_snapshot: SnapshotCheck | None = snapshot_check(machine)
-        boundary: Boundary | None = None
-        if not self.has_standard_machine:
-            machine = boundary = Boundary(machine, on_machine_error, copies_results=copies_results)
-        autopilot_machine = WithAutopilot(machine)
-        acl_machine = self.acl = WithAcl(autopilot_machine)
-        machine = acl_machine
-        if listener is not None:
-            acl_machine.listen(listener)
-        if info.peer_protocol < peer_messages.PEER_PROTOCOL:
-            machine = OldProtocolMachine(machine, locks, info.peer_protocol)
-            self.replay = None  # OldProtocolMachine has to check every entry
-        machine = self.continuity = WithContinuity(machine, lease_keeper)
-        self.restore_buffer = RestoreBuffer(machine)
-        self.snapshot_restore = SnapshotRestore(machine, disk)
-        self.compaction = Compaction(self.raft, machine, self.restore_buffer, disk, node_settings)
-        # Start at a random number, so that a late reply to a request from before a restart can't match a new request.
-        jobs = PendingRequests(clock, node_settings, observer, first_number=rng.getrandbits(48))
-        detector = self.failure_detector = FailureDetector(info, self.raft, Roster(info))
-        self.standing = Standing(self.raft, clock, node_settings.dead_after_s)
-        self.reachability = Reachability(info, self.raft, network, detector, self.standing)
-        self.records = MemberRecords(
-            self.raft, autopilot_machine, clock, detector, self.reachability, node_settings.dead_after_s
+        self.links = PeerLinks(raft, network)
+        self.urgent_heartbeats = UrgentHeartbeats(raft, network)
+        self.latencies = LatencySamples(raft)
+
+        # The state machine
+        self.layers = MachineLayers(
+            machine, info.peer_protocol, listener, on_machine_error, copies_results=copies_results
         )
+        self.continuity = self.layers.continuity
+        self.applied_index = 0
+        self.apply_to = 0  # the highest index known to be committed
+        self.apply_batch = node_settings.apply_batch_entries
+        self.far_behind = FAR_BEHIND_ENTRIES
+        self.catch_up = CatchUp(raft, restored.commit)
+        self.restore_buffer = RestoreBuffer(self.continuity)
+        self.snapshot_restore = SnapshotRestore(self.continuity, disk)
+        self.compaction = Compaction(raft, self.continuity, self.restore_buffer, disk, node_settings)
+
+        # The members
+        detector = self.failure_detector = FailureDetector(info, raft, Roster(info))
+        self.standing = Standing(raft, clock, node_settings.dead_after_s)
+        self.reachability = Reachability(info, raft, network, detector, self.standing)
+        config = self.layers.autopilot
+        self.records = MemberRecords(raft, config, clock, detector, self.reachability, node_settings.dead_after_s)
+        self.gate = UpgradeGate(raft, self.continuity, self.layers.locks, detector.roster.known)
+
+        # Requests from clients, and from this server as the leader
+        self.router = self._new_router(node_settings, rng, history_id, cluster_id)
+        submit = self.router.submit_decision
+        self.autopilot = Autopilot(raft, config, clock, self.records, detector, node_settings, submit, self._observe)
+        self.duties = LeaderDuties(raft, self.layers, self.autopilot, self.restore_buffer, clock, node_settings, submit)
         self.view = NodeView(self)
-        local_handlers: LocalHandlers = {
-            requests.ReadStatus: self._read_status,
-            requests.SetCompaction: self.compaction.set_policy,
-            requests.RenewLock: self._renew,
-            requests.ForceLeave: self._force_leave,
-            requests.AnnounceLeave: self.failure_detector.announce_leave,
-            requests.ContactServers: self._refuse_contact,
-        }
-        known = self.failure_detector.roster.known
-        self.gate = gate = UpgradeGate(self.raft, self.continuity, locks, known)
-        self.router = RequestRouter(
-            raft=self.raft,
-            machine=self.continuity,
-            boundary=boundary,
-            restore_buffer=self.restore_buffer,
-            network=network,
-            jobs=jobs,
-            records=self.records,
-            removals=RemovalChecks(self.raft, self.reachability, gate),
-            local_handlers=local_handlers,
-            gate=gate,
-            detector=self.failure_detector,
-            catch_up=self.catch_up,
-            session_binding=SessionBinding(self.raft, self.continuity, known, history_id, cluster_id),
-        )
-        self.initial_config = InitialConfig(autopilot_machine, node_settings, self.router.submit_decision)
-        self.autopilot = Autopilot(
-            raft=self.raft,
-            machine=autopilot_machine,
-            clock=clock,
-            records=self.records,
-            detector=detector,
-            settings=node_settings,
-            submit=self.router.submit_decision,
-            observe=self._observe,
-        )
-        self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.submit_decision)
-        self.restore_expiry = RestoreExpiry(self.restore_buffer, self.router.submit_decision)
-        self.token_expiry = TokenExpiry(acl_machine, clock, self.router.submit_decision)
-        self.root_key_activation = RootKeyActivation(acl_machine, clock, self.router.submit_decision)
 
     # Inputs
 
@@ -333,12 +274,7 @@ class Node:
             self.urgent_heartbeats.tick(now)
             self.reachability.tick(now)
         if raft.role == LEADER and raft.ready:
-            self.initial_config.tick(raft.term)
-            self.autopilot.tick(now)
-            self.lock_expiry.tick(now)
-            self.restore_expiry.tick(now)
-            self.token_expiry.tick(now)
-            self.root_key_activation.tick(now)
+            self.duties.tick(now)
         if self.applied_index < self.apply_to and raft.restore is None:
             self._advance()  # continue the last turn's work, unless a new snapshot supersedes it
         # Read the clock again. A client that just got a response may have sent a new read, and the lease check for that
@@ -410,6 +346,20 @@ class Node:
             self.links.update()
         return interrupted
 
+    def _send(self, messages: list[Message]) -> None:
+        observer = self.observer
+        network = self.network
+        for message in messages:
+            if observer is not None:
+                observer(SEND, message)
+            network.send(message)
+
+    def _observe(self, kind: str, subject: object) -> None:
+        if self.observer is not None:
+            self.observer(kind, subject)
+
+    # Applying entries and snapshots
+
     def _advance(self) -> None:
         """Restore or apply the next slice."""
         if self.snapshot_restore.meta is not None:
@@ -418,7 +368,7 @@ class Node:
             self._apply()
 
     def _apply(self) -> None:
-        if not (self.has_standard_machine or self.prepare_to_apply()):
+        if not (self.layers.is_standard or self.layers.prepare_to_apply()):
             self.clock.schedule_turn()
             return
         hi = min(self.apply_to, self.applied_index + self.apply_batch)
@@ -445,9 +395,10 @@ class Node:
         first = self.applied_index + 1
         entries = self.raft.log.slice(self.applied_index, hi)
         commands = [entry.data for entry in entries if entry.kind == COMMAND and isinstance(entry.data, bytes)]
-        if self.replay is None or len(commands) < len(entries) or any(index <= hi for index in self.router.proposed):
+        replay = self.layers.replay
+        if replay is None or len(commands) < len(entries) or any(index <= hi for index in self.router.proposed):
             return
-        count = self.replay(first + self.continuity.offset, commands)
+        count = replay(first + self.continuity.offset, commands)
         observer = self.observer
         if observer is not None:
             for applied in enumerate(entries[:count], first):
@@ -468,13 +419,33 @@ class Node:
             self.compaction.restored(meta)
             self.applied_index = meta.index
 
-    def _send(self, messages: list[Message]) -> None:
-        observer = self.observer
-        network = self.network
-        for message in messages:
-            if observer is not None:
-                observer(SEND, message)
-            network.send(message)
+    # Wiring up requests
+
+    def _new_router(self, settings: NodeSettings, rng: Random, history_id: str, cluster_id: str) -> RequestRouter:
+        detector = self.failure_detector
+        local_handlers: LocalHandlers = {
+            requests.ReadStatus: self._read_status,
+            requests.SetCompaction: self.compaction.set_policy,
+            requests.RenewLock: self._renew,
+            requests.ForceLeave: self._force_leave,
+            requests.AnnounceLeave: detector.announce_leave,
+            requests.ContactServers: self._refuse_contact,
+        }
+        return RequestRouter(
+            raft=self.raft,
+            machine=self.continuity,
+            boundary=self.layers.boundary,
+            restore_buffer=self.restore_buffer,
+            network=self.network,
+            jobs=PendingRequests(self.clock, settings, self.observer, first_number=rng.getrandbits(48)),
+            records=self.records,
+            removals=RemovalChecks(self.raft, self.reachability, self.gate),
+            local_handlers=local_handlers,
+            gate=self.gate,
+            detector=detector,
+            catch_up=self.catch_up,
+            session_binding=SessionBinding(self.raft, self.continuity, detector.roster.known, history_id, cluster_id),
+        )
 
     def _read_status(self, request: requests.ReadStatus) -> Outcome:
         return request.ok(self.view.status())
@@ -486,11 +457,7 @@ class Node:
         return Outcome(REFUSED, reason=requests.INVALID, detail="this server can't contact other servers by address")
 
     def _renew(self, request: requests.RenewLock) -> Outcome:
-        return self.lock_expiry.renew(request)
-
-    def _observe(self, kind: str, subject: object) -> None:
-        if self.observer is not None:
-            self.observer(kind, subject)
+        return self.duties.lock_expiry.renew(request)
 
 
 def _report_sync_time(messages: list[Message], sync_s: float, settings: Settings) -> None:

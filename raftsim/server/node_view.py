@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final, Protocol
 
-from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.base import SnapshotCheck
 from raftsim.machine.continuity import WithContinuity
 from raftsim.raft.config import Config, Server
@@ -22,8 +21,9 @@ from raftsim.server.compaction import Compaction
 from raftsim.server.discovery import Discovery, describe_found_servers, describe_unresolved
 from raftsim.server.failure_detector import FailureDetector, KnownServer
 from raftsim.server.history import Recovery
-from raftsim.server.initial_config import InitialConfig
 from raftsim.server.latency_samples import LatencySamples
+from raftsim.server.leader_duties import LeaderDuties
+from raftsim.server.machine_layers import MachineLayers
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
 from raftsim.server.raft_status import last_write, reasons, removals, status, votes
@@ -84,17 +84,17 @@ class NodeView:
 
     def has_initial_config(self, name: str) -> bool:
         """Return whether this server's settings include an initial "autopilot" or "scheduler" configuration."""
-        return self._node.initial_config.has(name)
+        return self._node.duties.initial_config.has(name)
 
     @property
     def has_standard_machine(self) -> bool:
         """Whether this server runs the default state machine, rather than a custom one."""
-        return self._node.has_standard_machine
+        return self._node.layers.is_standard
 
     @property
     def check_class_snapshot(self) -> SnapshotCheck | None:
         """The function that validates a snapshot of this server's plain class, if it runs one."""
-        return self._node.check_class_snapshot
+        return self._node.layers.check_class_snapshot
 
     def initial_servers(self) -> tuple[Server, ...]:
         """Return the cluster's initial servers, or () once entry 1 has been compacted."""
@@ -119,7 +119,7 @@ class NodeView:
         if raft.leader is not None or (raft.snapshot is not None and applied < raft.snapshot.index):
             return None
         unapplied = raft.log.slice(applied, raft.log.last_index)
-        return AclReplay(node.acl.copy(), applied + node.continuity.offset + 1, unapplied)
+        return AclReplay(node.layers.acl.copy(), applied + node.continuity.offset + 1, unapplied)
 
     def state_as_events(self) -> Iterator[tuple[str, object]]:
         """Return events that reconstruct the current state. Their subjects are objects from raft/, not plain data."""
@@ -213,12 +213,10 @@ class NodeParts(Protocol):
     failure_detector: FailureDetector
     compaction: Compaction
     autopilot: Autopilot
-    initial_config: InitialConfig
+    duties: LeaderDuties
     latencies: LatencySamples
     continuity: WithContinuity
-    acl: WithAcl
-    has_standard_machine: bool
-    check_class_snapshot: SnapshotCheck | None
+    layers: MachineLayers
     applied_index: int
     durable_seq: int
 

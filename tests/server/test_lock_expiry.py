@@ -137,7 +137,7 @@ def test_non_leader_does_not_renew_locks() -> None:
     acquire(world, "one")
     node = world.hosts[followers(world)[0]].node
     assert node is not None
-    assert node.lock_expiry.renew(RenewLock("default", "job", "one")) == Outcome(REFUSED, reason=NOT_LEADER)
+    assert node.duties.lock_expiry.renew(RenewLock("default", "job", "one")) == Outcome(REFUSED, reason=NOT_LEADER)
 
 
 def test_reacquired_lock_gets_a_new_timer() -> None:
@@ -176,9 +176,9 @@ def test_released_locks_do_not_leak_timers() -> None:
         world.request("n1", Command(release_command("default", "job", 0, str(n))))
     node = world.hosts["n1"].node
     assert node is not None
-    assert len(node.lock_expiry._due) <= 102
-    assert len(node.lock_expiry._timers) <= 102
-    inside: Any = node.lock_expiry._leasing
+    assert len(node.duties.lock_expiry._due) <= 102
+    assert len(node.duties.lock_expiry._timers) <= 102
+    inside: Any = node.duties.lock_expiry._leasing
     assert isinstance(inside, Leasing)
     assert not inside.leases()
 

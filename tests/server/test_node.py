@@ -219,7 +219,7 @@ def record_replays(station: Station) -> list[tuple[int, list[bytes]]]:
         calls.append((first, batch))
         return len(batch)
 
-    station.node.replay = replay
+    station.node.layers.replay = replay
     return calls
 
 

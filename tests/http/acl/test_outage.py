@@ -129,7 +129,7 @@ def test_uncommitted_change_revokes_access(cluster, change, has_snapshot, crashe
     cluster.policy("template", 'agent { policy = "deny" }')
     role = cluster.ask("PUT", "/v1/acl/role", {"Name": "readers", "Policies": [{"Name": "reader"}]}).json
     token = cluster.token("future", Roles=[{"ID": role["ID"]}])
-    deny = world_of(cluster).hosts[cluster.leader].node.acl.query(("acl-policy", "template"))["rules"]
+    deny = world_of(cluster).hosts[cluster.leader].node.layers.acl.query(("acl-policy", "template"))["rules"]
     commands = {
         "delete token": acl_commands.delete_command([token["AccessorID"]]),
         "detach role": acl_commands.update_command(token["AccessorID"], "", "client", ["future"], is_global=False),
@@ -184,7 +184,7 @@ def test_reset_after_a_restore_uses_the_indexes_that_clients_see(cluster):
     assert node.continuity.offset > 0
     secrets = [str(UUID(int=number)) for number in (1, 2)]
     for secret in secrets:
-        reset_index = node.acl.query(("acl-bootstrap",))["index"]
+        reset_index = node.layers.acl.query(("acl-bootstrap",))["index"]
         propose(cluster, acl_commands.bootstrap_command(reset_index, secret, secret, 1))
         cluster.pass_time(0.1)
     restart_alone(cluster)
@@ -236,7 +236,7 @@ def test_server_with_a_leader_waits_to_catch_up(cluster):
 
 
 def test_long_log_is_replayed_in_slices_without_changing_the_state(cluster):
-    acl = world_of(cluster).hosts[cluster.leader].node.acl
+    acl = world_of(cluster).hosts[cluster.leader].node.layers.acl
     query = ("acl", digest(cluster.management))
     deletion = acl_commands.delete_command([acl.query(query)["token"]["accessor"]])
     entries = [Entry(1, COMMAND, b"write")] * (10 * acl_replay.SCAN_SLICE) + [Entry(1, COMMAND, deletion)]

@@ -1,0 +1,64 @@
+"""The layers around a server's state machine, which add the state that every cluster has.
+
+From the inside out, they are:
+
+- `Boundary`, which guards against the errors of a custom state machine
+- `WithAutopilot`, which holds the autopilot and scheduler configurations
+- `WithAcl`, which holds tokens, policies, and root keys
+- `OldProtocolMachine`, if the server imitates an earlier release
+- `WithContinuity`, which keeps indexes and leases valid across a restore
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from raftsim.machine.acl_machine import WithAcl
+from raftsim.machine.autopilot_config import WithAutopilot
+from raftsim.machine.base import (
+    Listener,
+    Machine,
+    SnapshotCheck,
+    apply_preparation,
+    lease_keeping,
+    leasing,
+    snapshot_check,
+)
+from raftsim.machine.boundary import Boundary, OnError
+from raftsim.machine.continuity import WithContinuity
+from raftsim.machine.sessions import Sessions
+from raftsim.machine.standard import is_standard
+from raftsim.server.peer_messages import PEER_PROTOCOL
+from raftsim.server.rolling_upgrades import OldProtocolMachine
+
+
+class MachineLayers:
+    """Wraps `machine`, and gives access to the layers and to the optional features that they hide.
+
+    Apply commands only to `continuity`, which is the outermost layer.
+    """
+
+    def __init__(
+        self,
+        machine: Machine,
+        peer_protocol: int,
+        listener: Listener | None,
+        on_error: OnError | None,
+        *,
+        copies_results: bool,
+    ) -> None:
+        is_old = peer_protocol < PEER_PROTOCOL
+        self.is_standard = is_standard(machine)
+        self.locks = leasing(machine)
+        # Bulk replay bypasses the layers, and OldProtocolMachine has to check every entry.
+        self.replay = machine.replay if isinstance(machine, Sessions) and not is_old else None
+        self.prepare_to_apply: Callable[[], bool] = apply_preparation(machine)
+        self.check_class_snapshot: SnapshotCheck | None = snapshot_check(machine)
+
+        self.boundary = None if self.is_standard else Boundary(machine, on_error, copies_results=copies_results)
+        self.autopilot = WithAutopilot(machine if self.boundary is None else self.boundary)
+        self.acl = WithAcl(self.autopilot)
+        if listener is not None:
+            self.acl.listen(listener)
+        versioned: Machine = OldProtocolMachine(self.acl, self.locks, peer_protocol) if is_old else self.acl
+        self.continuity = WithContinuity(versioned, lease_keeping(machine))
