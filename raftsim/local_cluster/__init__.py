@@ -7,8 +7,8 @@
 - `credentials.py` and `certificates.py`: tokens, keys, and TLS
 - `cluster_status.py`, `status_changes.py`, `cluster_faults.py`: current status, status changes, and active faults
 - `membership.py` and `replaced_servers.py`: which servers are members, and which were removed or replaced
-- `recovery.py`: restores a quorum. `stored_logs.py` reads the disks, `recovery_plan.py` decides, `recovery_steps.py`
-  acts, and `recovery_journal.py` remembers the members across an interruption
+- `disks.py`, `stored_logs.py`, and `electability.py`: what the disks hold, and who can win an election with them
+- `recovery_journal.py`: remembers the members across an interruption of `ops/recovery/`
 - `local_faults.py`: injects and clears faults through the fault table
 - `link_fault_groups.py`: groups link faults into isolated servers and partitions
 - `merged_events.py`: all servers' events merged into one live trace

@@ -17,16 +17,16 @@ def replaced_servers(cluster: LocalCluster) -> list[str]:
     down = [node.plan for node in cluster.nodes.values() if node.state() == DEAD]
     if plan.spec.program or plan.nodes == plan.initial_nodes or not down:
         return []
-    from raftsim.local_cluster import recovery_plan, stored_logs  # noqa: PLC0415 - only for added servers
+    from raftsim.local_cluster import disks, stored_logs  # noqa: PLC0415 - only for added servers
 
     try:
-        logs = recovery_plan.newest_history(stored_logs.read_disks(cluster.nodes.values()).logs)
+        logs = stored_logs.newest_history(disks.read_disks(cluster.nodes.values()).logs)
     except ClusterError:
         return []
-    best = recovery_plan.most_up_to_date(logs)
+    best = max(logs, key=lambda log: log.end)
     config = best.config
     # Until a majority has stored the removal, an election may need the removed server.
-    is_final = recovery_plan.electable([log for log in logs if log.config == config and log.id in config.voters])
+    is_final = stored_logs.can_elect(log for log in logs if log.config == config and log.id in config.voters)
     voters = {*config.voters, *config.returning}
     if not is_final or len(voters) < plan.spec.nodes:
         return []

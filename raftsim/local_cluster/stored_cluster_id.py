@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -11,7 +11,6 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.identity import Identity, read_identity
-from raftsim.server.storage.inspection import inspect
 
 
 def stored_cluster_id(data_dirs: Sequence[Path]) -> str | None:
@@ -26,7 +25,7 @@ def stored_cluster_id(data_dirs: Sequence[Path]) -> str | None:
     cluster_id, count = Counter(identity.cluster_id for identity in stored.values()).most_common(1)[0]
     if count > len(data_dirs) // 2:
         return cluster_id
-    if any(_can_elect_leader(data_dir, stored) for data_dir in stored):
+    if _can_resume(stored):
         return ""  # the earlier cluster resumes, and the empty servers query it for its ID
     raise ClusterError(
         f"can't start a cluster in {data_dirs[0].parent}: found data from an earlier cluster in "
@@ -47,13 +46,14 @@ def _stored_identities(data_dirs: Sequence[Path]) -> dict[Path, Identity]:
     return stored
 
 
-def _can_elect_leader(data_dir: Path, stored: Mapping[Path, Identity]) -> bool:
-    """Return whether the cluster in `data_dir` has a quorum in `stored` or is being recovered by an operator."""
-    if (data_dir / "server" / "raft" / "peers.json").exists():
-        return True
-    try:
-        voters = inspect(data_dir / "server").latest_config.voters
-    except (StorageError, OSError):
-        return False
-    present = {identity.server_id for identity in stored.values() if identity.cluster_id == stored[data_dir].cluster_id}
-    return len(present.intersection(voters)) > len(voters) // 2
+def _can_resume(data_dirs: Iterable[Path]) -> bool:
+    """Return whether a cluster has a quorum in `data_dirs` or is being recovered by an operator."""
+    from raftsim.local_cluster.stored_logs import can_elect, read_stored_log  # noqa: PLC0415 - only for leftover data
+
+    logs = []
+    for data_dir in data_dirs:
+        if (data_dir / "server" / "raft" / "peers.json").exists():
+            return True
+        with suppress(StorageError, OSError):
+            logs.append(read_stored_log(data_dir.name, data_dir / "server"))
+    return can_elect(filter(None, logs))

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from raftsim.agent.stored_state import stored_identity
-from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.base.phrases import listed
+from raftsim.local_cluster.electability import Elector, electable
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.raft.config import Config
 from raftsim.raft.log import EntryId, Log
 from raftsim.server.history import History, Recovery
-from raftsim.server.raft_status import last_write
+from raftsim.server.raft_status import last_write, quorums
 from raftsim.server.storage.errors import DataLost, StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem
 from raftsim.server.storage.inspection import inspect
@@ -41,28 +43,33 @@ class StoredLog:
         return self.last_term, self.last_index
 
 
-@dataclass(frozen=True, slots=True)
-class Disks:
-    """The servers' logs, and the error for each server whose log can't be read. The other servers are empty."""
-
-    logs: list[StoredLog]
-    errors: dict[str, StorageError]
-
-    @property
-    def inaccessible(self) -> list[str]:
-        """The servers whose logs can't be read now, but may be intact."""
-        return [name for name, error in self.errors.items() if not isinstance(error, DataLost)]
+def can_elect(logs: Iterable[StoredLog]) -> bool:
+    """Return whether the servers of any one history could elect a leader."""
+    histories: dict[History, list[Elector]] = {}
+    for log in logs:
+        histories.setdefault(log.history, []).append(
+            Elector(log.id, log.end, str(log.incarnation), quorums(log.config))
+        )
+    return any(map(electable, histories.values()))
 
 
-def read_disks(nodes: Iterable[ClusterNode]) -> Disks:
-    disks = Disks([], {})
-    for node in nodes:
-        try:
-            if log := read_stored_log(node.plan.name, node.raft_dir.parent):
-                disks.logs.append(log)
-        except StorageError as error:
-            disks.errors[node.plan.name] = error
-    return disks
+def newest_history(logs: Sequence[StoredLog]) -> list[StoredLog]:
+    """Return the logs of the most recently recovered history. Raises ClusterError unless there's exactly one."""
+    filled = [log for log in logs if log.config.servers]
+    if not filled:
+        raise ClusterError(
+            "no server has data, so there's nothing to recover. Stop and start the cluster to bootstrap an empty one"
+        )
+    recoveries = max(log.history.recoveries for log in filled)
+    histories = dict.fromkeys(log.history for log in filled if log.history.recoveries == recoveries)
+    groups = [[log for log in logs if log.history == history] for history in histories]
+    if len(groups) > 1:
+        holders = [f"{group[0].history.id!r} on {', '.join(log.name for log in group)}" for group in groups]
+        raise ClusterError(
+            f"the servers have separate histories, whose logs can't be compared: {listed(holders)}. Choose one, wipe "
+            "the servers that have another, and try again"
+        )
+    return groups[0]
 
 
 def read_stored_log(

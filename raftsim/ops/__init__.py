@@ -1,1 +1,1 @@
-"""Tools for operators: `why`, `twin`, `plan`, log analysis, drills, locks, recording, and reading server files."""
+"""Tools for operators: `why`, `twin`, `plan`, recovery, log analysis, drills, locks, recording, and server files."""

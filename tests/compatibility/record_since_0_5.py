@@ -164,7 +164,8 @@ def _record_unfinished_recovery(runner: CommitRunner) -> None:
     runner.restore_paths()
     for name in ("n2", "n3"):
         shutil.rmtree(runner.data_of(name))
-    rejoin = "raftsim.local_cluster.recovery.Recovery._rejoin"
+    module = "ops.recovery.attempt" if (runner.source / "raftsim/ops/recovery").is_dir() else "local_cluster.recovery"
+    rejoin = f"raftsim.{module}.Recovery._rejoin"
     try:
         runner.interrupt_at(rejoin, "cluster", "recover", "-name=stored", "-yes")
     finally:

@@ -10,7 +10,7 @@ from raftsim.cli.commands.cluster_shared import (
 )
 from raftsim.cli.printing.recovery_output import RecoveryDialog
 from raftsim.cli.printing.results import announce
-from raftsim.local_cluster.recovery import Recovery
+from raftsim.ops.recovery.attempt import Recovery
 
 
 @command(
@@ -24,7 +24,8 @@ from raftsim.local_cluster.recovery import Recovery
 def recover(*, name: str | None, dry_run: bool, yes: bool) -> None:
     """Recover a cluster from quorum loss.
 
-    This resumes paused servers, clears injected faults, and starts the members that are down, which loses nothing.
+    This resumes paused servers, clears injected faults, starts the members that are down, and announces their new
+    addresses if they've moved. None of that loses data.
 
     If too few voters still have their data, it compares the logs and asks for confirmation. It then stops every server,
     keeps a backup, recovers the most up-to-date log with peers.json, and adds the other members back.

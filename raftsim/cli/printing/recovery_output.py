@@ -16,16 +16,18 @@ from raftsim.cli.printing.fitted_table import fitted_table
 from raftsim.cli.printing.results import announce, command_line
 from raftsim.cli.printing.terminal import Style, is_terminal, show
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.recovery import Recovered
+from raftsim.local_cluster.disks import Disks
 from raftsim.local_cluster.recovery_journal import Journal
-from raftsim.local_cluster.recovery_plan import RecoveryPlan
-from raftsim.local_cluster.recovery_steps import Action, Step, peers_path, sole_peer
-from raftsim.local_cluster.stored_logs import Disks
+from raftsim.ops.recovery.attempt import Recovered
+from raftsim.ops.recovery.plan import RecoveryPlan
+from raftsim.ops.recovery.steps import Action, Step, peers_path, sole_peer
+from raftsim.ops.why.commands import api_command
 
 _TITLES: Final = {
     Action.RESUME: "Resume {}",
     Action.HEAL: "Heal all links, and clear any other injected faults",
     Action.START: "Start {}",
+    Action.ANNOUNCE: "Tell another member about {}'s new address",
     Action.STOP: "Stop {}",
     Action.CHECK_STOPPED: "Confirm that no process has an old member's data directory or address",
     Action.BACK_UP: "Back up {}",
@@ -46,7 +48,7 @@ _NODE_VERBS: Final = {
 
 
 class RecoveryDialog:
-    """Implements `local_cluster.recovery.Operator`."""
+    """Implements `ops.recovery.attempt.Operator`."""
 
     def __init__(self, cluster: LocalCluster, *, asks: bool) -> None:
         self._cluster = cluster
@@ -129,6 +131,7 @@ class RecoveryDialog:
             return [cluster_command(directory, "heal")] if step.action is Action.HEAL else []
         node = self._cluster.nodes[step.server]
         peers = shlex.quote(str(peers_path(node)))
+        point_shell = f'eval "$({cluster_command(directory, "env")})"'
         match step.action:
             case Action.BACK_UP:
                 backup = shlex.quote(str(step.backup))
@@ -137,8 +140,10 @@ class RecoveryDialog:
                 return [f"echo {shlex.quote(sole_peer(self._cluster, step.server))} >{peers}"]
             case Action.WITHDRAW_PEERS:
                 return [cluster_command(directory, "node stop", step.server), f"rm {peers}"]
+            case Action.ANNOUNCE:
+                address = self._cluster.environment(node.plan.http_address)["NOMAD_ADDR"]
+                return [point_shell, api_command("server join", address, *step.addresses)]
             case Action.ADD:
-                point_shell = f'eval "$({cluster_command(directory, "env")})"'
                 return [point_shell, f"raftsim operator raft add-peer {peer_options(node.plan)}"]
             case Action.PROMOTE:
                 return [f"raftsim operator raft promote-peer -wait -peer-id={node.plan.id}"]

@@ -40,11 +40,18 @@ def _with_disk(process: LocalProcess, cluster: LocalCluster) -> LocalProcess:
             return process
         log = read_stored_log(process.name, node.raft_dir.parent)
     except (StorageError, OSError) as error:
-        # Other errors, such as an unmounted disk, don't show that the data is lost. Nor does a paused write.
-        return replace(process, is_corrupt=isinstance(error, DataLost) and not process.paused)
+        return with_log(process, error, cluster.plan.cluster_id)
+    return with_log(process, log, cluster.plan.cluster_id)
+
+
+def with_log(process: LocalProcess, log: StoredLog | Exception | None, cluster_id: str) -> LocalProcess:
+    """Add the result of reading a server's disk."""
+    if isinstance(log, Exception):
+        # Other errors, such as an unmounted disk, don't show that the data is lost. Nor does a write in progress.
+        return replace(process, is_corrupt=isinstance(log, DataLost) and not process.running)
     if log is None or not log.config.servers:
         return replace(process, is_empty=True)
-    return replace(process, log=_summarize(log, cluster.plan.cluster_id))
+    return replace(process, log=_summarize(log, cluster_id))
 
 
 def _summarize(log: StoredLog, cluster_id: str) -> LogSummary:

@@ -23,7 +23,7 @@ def local_processes(addresses: Sequence[str]) -> tuple[LocalProcess, ...]:
     directory, plan = found
     scheme = "https" if plan.spec.tls else "http"
     name = directory.name if cluster_names()[1:] else ""
-    return tuple(_process(node, scheme, name) for node in _nodes(directory, plan))
+    return tuple(local_process(node, scheme, name) for node in _nodes(directory, plan))
 
 
 def local_cluster_at(addresses: Sequence[str]) -> tuple[Path, Plan] | None:
@@ -42,7 +42,7 @@ def _nodes(directory: Path, plan: Plan) -> list[ClusterNode]:
     return [ClusterNode(node, directory / node.name, tied=False) for node in plan.nodes]
 
 
-def _process(node: ClusterNode, scheme: str, cluster_name: str) -> LocalProcess:
+def local_process(node: ClusterNode, scheme: str, cluster_name: str = "") -> LocalProcess:
     state = node.state()
     return LocalProcess(
         id=node.plan.id,

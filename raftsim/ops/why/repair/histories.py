@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from raftsim.local_cluster.electability import Elector, electable
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.repair.inventory import Replica
 from raftsim.ops.why.status_rules import leader_status
@@ -27,7 +28,7 @@ class History:
 
     @property
     def can_elect(self) -> bool:
-        return self.leader is not None or can_elect(self.holders)
+        return self.leader is not None or bool(candidates(self.holders))
 
     @property
     def contact(self) -> Replica:
@@ -77,7 +78,7 @@ class History:
 
 def find_histories(replicas: Sequence[Replica], cases: Sequence[Case]) -> list[History]:
     """Return the histories, starting with the one to keep."""
-    logs = sorted(((one, one.log) for one in replicas if one.log), key=lambda pair: pair[1].end, reverse=True)
+    logs = sorted(((one, one.log) for one in replicas if one.log), key=lambda pair: _rank(*pair), reverse=True)
     by_id: dict[str, History] = {}
     for replica, log in logs:
         history = by_id.get(log.history_id, History((), log))
@@ -90,6 +91,12 @@ def find_histories(replicas: Sequence[Replica], cases: Sequence[Case]) -> list[H
             by_id[id] = replace(by_id[id], log=log, leader=status["id"])
     histories = list(by_id.values())
     return sorted(histories, key=lambda history: _worth(history, histories, replicas), reverse=True)
+
+
+def _rank(replica: Replica, log: LogSummary) -> tuple[tuple[int, int], bool, bool]:
+    """Among equal logs, prefer a voter's and then a member's, because a recovery makes that server a voter."""
+    listings = [member for member in log.members if member.id == replica.id]
+    return log.end, any(member.voter for member in listings), bool(listings)
 
 
 def _worth(history: History, histories: Sequence[History], replicas: Sequence[Replica]) -> tuple[int, ...]:
@@ -107,19 +114,7 @@ def _worth(history: History, histories: Sequence[History], replicas: Sequence[Re
     return *may_have_data, not is_behind, not is_leftover, not is_abandoned, size, log.last_index, len(log.members)
 
 
-def can_elect(replicas: Sequence[Replica]) -> bool:
-    """Return whether one of these servers of a history would win an election under its own configuration."""
-    logs = {replica.id: replica.log for replica in replicas if replica.log}
-
-    def wins(candidate: LogSummary, voters: dict[str, str]) -> bool:
-        granted = [
-            id for id, log in logs.items() if id in voters and log.end <= candidate.end and _owns(log, voters[id])
-        ]
-        return 2 * len(granted) > len(voters)
-
-    return any(all(wins(candidate, voters) for voters in candidate.quorums) for candidate in logs.values())
-
-
-def _owns(log: LogSummary, vote: str) -> bool:
-    """Return whether a vote may belong to this disk. If that's unknown, it mustn't justify a forced recovery."""
-    return log.incarnation is not None and (log.incarnation == vote or "" in (log.incarnation, vote))
+def candidates(holders: Sequence[Replica]) -> list[Replica]:
+    """Return those of a history's servers that would win an election among them."""
+    ids = electable([Elector(one.id, one.log.end, one.log.incarnation, one.log.quorums) for one in holders if one.log])
+    return [holder for holder in holders if holder.id in ids]

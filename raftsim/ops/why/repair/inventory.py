@@ -81,7 +81,7 @@ def _candidates(cases: Sequence[Case], survey: Survey) -> Iterator[Replica]:
         # A roster has room for only one server at each member's address.
         responses += (seen for seen in case.cluster.observations if seen.source is Source.GIVEN)
         yield from (_responding(seen, seen.status, survey) for seen in responses if seen.status)
-    yield from map(_local, survey.processes)
+    yield from map(local_replica, survey.processes)
     for case in cases:
         yield from (_unresponsive(server, case) for server in case.cluster.servers if not server.response)
 
@@ -112,7 +112,7 @@ def _responding(seen: Observation, status: ServerStatus, survey: Survey) -> Repl
     )
 
 
-def _local(process: LocalProcess) -> Replica:
+def local_replica(process: LocalProcess) -> Replica:
     presence = Presence.HIDDEN if process.running else Presence.DOWN
     return Replica(
         name=process.name,

@@ -15,12 +15,12 @@ from raftsim.ops.why.case import Case
 from raftsim.ops.why.findings import Cause, Finding, Step
 from raftsim.ops.why.repair import host_steps
 from raftsim.ops.why.repair.api_steps import ApiSteps
-from raftsim.ops.why.repair.histories import History, can_elect, find_histories
+from raftsim.ops.why.repair.histories import History, candidates, find_histories
 from raftsim.ops.why.repair.host_steps import names
 from raftsim.ops.why.repair.inventory import ABSENT, Presence, Replica, take_inventory
 from raftsim.ops.why.repair.plan import Repair
+from raftsim.ops.why.repair.quorum_plan import plan_quorum
 from raftsim.products.observation import Reachability, Survey
-from raftsim.server.membership_planner import REQUESTED
 
 # The planner can't fix these problems, so it includes the rules' own steps.
 _NEEDS_INSPECTION: Final = (Cause.DISK, Cause.LAGGING, Cause.PERMISSION, Cause.TLS)
@@ -87,22 +87,12 @@ class _Planner:
         self._case = case
         self._api = ApiSteps(self._kept.contact, case.client_flags)
         self._replicas = replicas
-        self._wanted = [replica for replica in replicas if self._belongs(replica)]
+        self._quorum = plan_quorum(replicas, self._kept, self._other_histories)
+        self._wanted = self._quorum.wanted
         self._unknown = [replica for replica in self._wanted if replica.is_unknown]
 
-    def _belongs(self, replica: Replica) -> bool:
-        """Return whether the server should be running in this cluster."""
-        kept = self._kept
-        if kept.member(replica):
-            return True
-        # A recovery forgets the removals, but the servers that it left behind don't.
-        lineage = (kept, *filter(kept.supersedes, self._other_histories))
-        if any(history.log.removals.get(replica.id) == REQUESTED for history in lineage):
-            return False
-        return replica.is_given or bool(replica.status) or bool(replica.process and replica.process.running)
-
     def plan(self) -> Repair:
-        if self._kept.can_elect:
+        if not self._quorum.is_forced:
             return Repair((*self._revive(), *self._restore_membership()), tuple(self._replacements()))
         if self._unknown:
             return Repair(tuple(self._revive()) or (_CHECK_AGAIN,), tuple(self._last_resort()))
@@ -112,18 +102,16 @@ class _Planner:
 
     def _revive(self) -> Iterator[Step]:
         kept = self._kept
-        needed = [replica for replica in self._wanted if replica in kept.holders]
-        if not kept.leader and not can_elect(needed):  # A removal may not have reached enough servers.
-            needed = list(kept.holders)
-        for replica in self._replicas:
-            if replica.presence in ABSENT and replica in (*needed, *self._unknown):
+        for replica in self._quorum.needed:
+            if replica.presence in ABSENT:
                 # With retry_join, starting a removed server would add it back.
                 is_outsider = kept.leader and not kept.member(replica) and replica.id not in kept.log.removals
                 yield host_steps.bring_back(replica, f"{replica.name} should be a member" if is_outsider else "")
         if suspects := self._with_broken_links():
             yield host_steps.restore_links(suspects)
         yield from _inspections(self._findings)
-        yield from self._announce_moves(needed)
+        for announcement in self._quorum.announcements:
+            yield replace(self._api, contact=announcement.moved).announce(announcement.listener)
 
     def _with_broken_links(self) -> list[Replica]:
         kept = self._kept
@@ -133,20 +121,11 @@ class _Planner:
         for first, second in permutations(running, 2):
             if first.misses(second):
                 suspects |= {first, second}
-        if not kept.leader and can_elect(running):
+        if not kept.leader and candidates(running):
             suspects.update(running)
         # No status shows the links of a server that isn't a member yet.
         suspects.update(one for one in self._wanted if one.status and not one.process and one not in running)
         return [replica for replica in self._replicas if replica in suspects]
-
-    def _announce_moves(self, holders: Sequence[Replica]) -> Iterator[Step]:
-        kept = self._kept
-        for replica in holders:
-            member = kept.member(replica)
-            if member and member.address != replica.address:
-                others = [kept.contact] if kept.leader and replica is not kept.contact else holders
-                api = replace(self._api, contact=replica)
-                yield from (api.announce(other) for other in others if other is not replica)
 
     # Membership
 
@@ -156,7 +135,7 @@ class _Planner:
         if discards:
             yield from host_steps.check_disks(kept.holders)
         emptied = [one for one in self._wanted if not (one.is_empty or one.is_unknown or one in kept.holders)]
-        empty = [replica for replica in self._wanted if replica.is_empty]
+        empty = [replica for replica in self._wanted if replica.is_empty and replica not in self._quorum.needed]
         to_start = [*emptied, *(replica for replica in empty if emptied or self._needs_restart(replica))]
         steps = [*discards, *host_steps.start_empty(to_start, kept.contact), *self._remove_displaced()]
         for replica in self._wanted:
@@ -232,12 +211,12 @@ class _Planner:
         yield from host_steps.discard(holders, condition)
 
     def _loss(self) -> str:
-        log, survivor = self._kept.log, self._kept.holders[0]
+        log, survivor = self._kept.log, self._quorum.survivor
         tail = f"any writes that {survivor.name} doesn't have (its log ends at index {log.last_index})"
         return f"you accept losing {', and '.join([tail, *map(_writes_in, self._other_histories)])}"
 
     def _last_resort(self) -> Iterator[Step]:
-        survivor, presences = self._kept.holders[0], {replica.presence for replica in self._unknown}
+        survivor, presences = self._quorum.survivor, {replica.presence for replica in self._unknown}
         if presences.isdisjoint(_RUNNING):
             evidence = f"you can't bring back {names(self._unknown, 'or')} with its data"
         elif Presence.PAUSED not in presences and any(finding.cause is Cause.DATA for finding in self._findings):
@@ -248,7 +227,7 @@ class _Planner:
         yield host_steps.recover_with_guide(survivor, self._unknown, f"{evidence}, and {self._loss()}", guide)
 
     def _recover(self) -> Iterator[Step]:
-        survivor = self._kept.holders[0]
+        survivor = self._quorum.survivor
         if survivor.process:
             for history in self._other_histories:
                 if not self._kept.supersedes(history):  # `cluster recover` would choose it, or refuse to choose.

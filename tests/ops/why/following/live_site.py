@@ -19,9 +19,9 @@ from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_status import Membership
+from raftsim.local_cluster.disks import read_disks
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.recovery_plan import electable
-from raftsim.local_cluster.stored_logs import read_disks
+from raftsim.local_cluster.stored_logs import can_elect
 from tests.cli.terminal import Ended, run
 from tests.ops.why.following.rounds import Document, StepFailed
 
@@ -172,7 +172,7 @@ class LiveSite:
         if match := re.search(r"writes that (\w+) doesn't have \(its log ends at index (\d+)", condition):
             survivor = logs[match[1]]
             same_history = [log for log in logs.values() if log.history == survivor.history]
-            assert not electable(same_history), "a needless recovery"
+            assert not can_elect(same_history), "a needless recovery"
             assert max(log.end for log in same_history) == (survivor.last_term, int(match[2])), "not the newest log"
             self._give_up_after(int(match[2]))
             self._removed.discard(match[1])

@@ -79,6 +79,34 @@ def test_wiped_majority_is_recovered_in_one_step(site: LiveSite) -> None:
     repair(site)
 
 
+def quorum_commands(lines: list[str]) -> list[str]:
+    """Return the commands that start servers and announce addresses, with one spelling for starting a server."""
+    found = (re.search(r"raftsim (cluster node (re)?start|server join) .*", line) for line in lines)
+    return [match[0].replace("restart", "start") for match in found if match]
+
+
+@pytest.mark.parametrize(
+    "faults",
+    [
+        ["kill n2", "kill n3"],
+        ["kill n2", "wipe n3"],
+        ["stop n1", "stop n2", "stop n3", "readdress n1", "readdress n2", "readdress n3"],
+        ["stop n1", "stop n2", "readdress n2", "wipe n3"],
+    ],
+    ids=" ".join,
+)
+def test_recover_carries_out_the_printed_plan(site: LiveSite, faults: list[str]) -> None:
+    site.start(raft_protocol=3)
+    for fault in faults:
+        site.node(*fault.split())
+    printed = quorum_commands(commands(site))
+    recovery = site.raftsim("cluster recover")
+    assert recovery.code == 0
+    assert quorum_commands(recovery.out.splitlines()) == printed != []
+    assert not site.settle()
+    site.check_writes()
+
+
 def test_each_start_is_only_in_the_finding_about_its_server(site: LiveSite) -> None:
     site.start()
     site.node("kill", "n2", "n3")

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
-from raftsim.ops.why.repair import histories, host_steps, planner
+from raftsim.ops.why.repair import histories, host_steps, planner, quorum_plan
 from tests.depth import scaled
 from tests.ops.why.following.frozen_storm import harsh_plan, short_plan
 from tests.ops.why.following.simulated_site import follow_in_simulation, stays_broken
@@ -144,6 +144,6 @@ def test_unannounced_loss_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_undoing_a_removal_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(planner, "REQUESTED", "another cause")
+    monkeypatch.setattr(quorum_plan, "REQUESTED", "another cause")
     with pytest.raises(AssertionError, match="undoes a removal"):
         follow_in_simulation(REMOVED)

@@ -14,6 +14,7 @@ from http.client import HTTPException
 from itertools import count
 from pathlib import Path
 from typing import Final
+from urllib.parse import urlencode
 
 from raftsim.agent.peers_json import (
     BACKUP_PREFIX,
@@ -43,6 +44,7 @@ class Action(Enum):
     RESUME = auto()
     HEAL = auto()
     START = auto()
+    ANNOUNCE = auto()
     STOP = auto()
     CHECK_STOPPED = auto()
     BACK_UP = auto()
@@ -59,7 +61,7 @@ class Step:
     action: Action
     server: str = ""  # "" if the step applies to the whole cluster
     backup: Path | None = None  # for BACK_UP
-    addresses: tuple[str, ...] = ()  # for CHECK_STOPPED
+    addresses: tuple[str, ...] = ()  # for CHECK_STOPPED and ANNOUNCE
 
 
 def perform(cluster: LocalCluster, step: Step) -> None:
@@ -71,6 +73,8 @@ def perform(cluster: LocalCluster, step: Step) -> None:
             _clear_faults(cluster)
         case Action.START | Action.APPLY_PEERS:
             cluster.restart(name)
+        case Action.ANNOUNCE:
+            _announce(cluster, name, step.addresses)
         case Action.STOP:
             cluster.stop_node(name)
         case Action.CHECK_STOPPED:
@@ -127,6 +131,12 @@ def _clear_faults(cluster: LocalCluster) -> None:
             except ClusterError:  # It doesn't respond. Its next process won't have the faults.
                 cluster.stop_node(name)
     cluster.heal()
+
+
+def _announce(cluster: LocalCluster, name: str, addresses: tuple[str, ...]) -> None:
+    path = f"/v1/agent/join?{urlencode({'address': addresses}, doseq=True)}"
+    if error := cluster.nodes[name].exchange(path, {}, cluster.credentials, READY_TIMEOUT_S)["error"]:
+        raise ClusterError(f"can't announce {name}'s new address: {error}")
 
 
 def _check_stopped(cluster: LocalCluster, addresses: tuple[str, ...]) -> None:

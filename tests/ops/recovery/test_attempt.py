@@ -14,20 +14,23 @@ from raftsim.agent.process import DEAD
 from raftsim.local_cluster import local_node
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.disks import Disks, read_disks
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.recovery import Recovery
 from raftsim.local_cluster.recovery_journal import is_unfinished
-from raftsim.local_cluster.recovery_steps import MEMBERS, Action, Step, peers_path, perform, sole_peer
 from raftsim.local_cluster.state_dir import cluster_dir
-from raftsim.local_cluster.stored_logs import Disks, read_disks, read_stored_log
+from raftsim.local_cluster.stored_logs import read_stored_log
+from raftsim.ops.recovery.attempt import Recovery
+from raftsim.ops.recovery.steps import MEMBERS, Action, Step, peers_path, perform, sole_peer
 from raftsim.server.storage import quorum_recovery
 from raftsim.server.storage.directory_lock import Lock
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.inspection import inspect
+from tests.local_cluster import conftest
 from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
+home = conftest.home
 
 
 class Killed(BaseException):
@@ -137,6 +140,26 @@ def test_corrupt_log_is_backed_up_with_tls_acls_and_a_moved_survivor(start):
     assert (backup / "raft" / "wal" / segment.name).read_bytes() == b"corrupt" * 1000
 
 
+@pytest.mark.parametrize("moved", [("n1", "n2", "n3"), ("n1", "n3")])
+def test_servers_that_moved_while_stopped_find_each_other(start, moved):
+    cluster = start(raft_protocol=3, acl=len(moved) == 2, tls=len(moved) == 2)
+    cluster.kill_all()
+    for name in moved:
+        cluster.readdress(name)
+    assert recover(cluster).questions == []
+
+
+def test_corrupt_member_of_a_working_quorum_is_reported_and_kept(start):
+    cluster = start()
+    cluster.kill_all()
+    segment = next(cluster.nodes["n3"].raft_dir.glob("wal/*.wal"))
+    segment.write_bytes(b"corrupt" * 1000)
+    result = Recovery(cluster, Operator()).run()
+    assert not result.was_forced
+    assert segment.name in result.start_errors["n3"]
+    assert segment.read_bytes() == b"corrupt" * 1000
+
+
 def with_lagging_survivor(start):
     """Return a stopped cluster in which only n2 has the variable `late`, and only n1 and n2 have data."""
     cluster = start(nodes=4)
@@ -166,7 +189,7 @@ def test_recovery_completes_although_each_attempt_gets_only_one_step_further(sta
             break
         except Killed:
             continue
-    assert {key[0] for key in seen} == set(Action)
+    assert {key[0] for key in seen} == set(Action) - {Action.ANNOUNCE}  # A forced recovery replaces the addresses.
     assert recover(cluster, "late").steps == [(Action.HEAL, "")]
 
 
@@ -392,6 +415,6 @@ def test_log_of_a_running_server_is_read_again_after_an_error(start, monkeypatch
     def read(nodes):
         return Disks([], {"n1": StorageError("changed")}) if next(is_changing) else read_disks(nodes)
 
-    monkeypatch.setattr("raftsim.local_cluster.recovery.read_disks", read)
+    monkeypatch.setattr("raftsim.ops.recovery.attempt.read_disks", read)
     plan, _ = Recovery(cluster, Operator())._inspect()
     assert plan.survivor.name == "n1"

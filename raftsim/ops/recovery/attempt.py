@@ -14,10 +14,12 @@ from typing import Final, Protocol
 
 from raftsim.agent.process import DEAD, PAUSED, poll_until
 from raftsim.local_cluster.cluster import READY_TIMEOUT_S, LocalCluster, leader_of
+from raftsim.local_cluster.disks import Disks, read_disks
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.recovery_journal import Journal, delete_journal, load_journal, save_journal
-from raftsim.local_cluster.recovery_plan import RecoveryPlan, electable, plan_recovery
-from raftsim.local_cluster.recovery_steps import (
+from raftsim.local_cluster.stored_logs import StoredLog, can_elect
+from raftsim.ops.recovery.plan import RecoveryPlan, plan_recovery
+from raftsim.ops.recovery.steps import (
     MEMBERS,
     POLL_S,
     Action,
@@ -27,7 +29,8 @@ from raftsim.local_cluster.recovery_steps import (
     perform,
     require_cluster,
 )
-from raftsim.local_cluster.stored_logs import Disks, read_disks
+from raftsim.ops.why.local_disks import with_log
+from raftsim.ops.why.local_processes import local_process
 from raftsim.server.membership_planner import REQUESTED
 from raftsim.server.storage.directory_lock import Lock
 from raftsim.server.storage.errors import StorageError, as_storage_error
@@ -81,6 +84,7 @@ class Recovery:
         self._ids = {name: node.plan.id for name, node in cluster.nodes.items()}
         self._operator = operator
         self._start_errors: dict[str, str] = {}
+        self._other_errors: dict[str, str] = {}
         self._backed_up: set[str] = set()
 
     def preview(self) -> None:
@@ -92,14 +96,17 @@ class Recovery:
         plan, disks = self._inspect()
         if _old_history_has_quorum(plan, disks):
             self._operator.confirm_abandon(plan)
-        for step in self._restart_steps(plan):
+        for step in (*self._undo_faults(plan), *self._quorum_steps(plan)):
             self._operator.show_step(step)
-        if plan.is_forced:
+        if not plan.is_forced:
+            for step in self._start_empty_members(plan):
+                self._operator.show_step(step)
+        else:
             _require_access(disks, self._nodes)
             self._operator.confirm_loss(plan, disks)
             others = self._others_with_data(plan)
             for step in (
-                *self._stop_steps(plan, {*plan.to_start, *self._up()}),
+                *self._stop_steps(plan, {*(replica.name for replica in plan.quorum.needed), *self._up()}),
                 *(backup_step(self._nodes[name]) for name in others),
                 *_peers_steps(plan),
                 *(Step(Action.WIPE, name) for name in others),
@@ -126,7 +133,8 @@ class Recovery:
         plan, disks = self._inspect()
         if not journal and _old_history_has_quorum(plan, disks):
             self._operator.confirm_abandon(plan)
-        self._restart(plan)
+        self._do(self._undo_faults(plan))
+        self._try(self._quorum_steps(plan))
         if not plan.survivor.last_term:  # A bootstrap is in progress, and empty servers may still complete it.
             poll_until(lambda: self._quorum(plan) is not None, READY_TIMEOUT_S, POLL_S)
         plan, disks = self._inspect()
@@ -138,7 +146,12 @@ class Recovery:
             self._rejoin(journal, quorum)
             quorum = self._await_quorum()
             delete_journal(self._cluster.directory)
-        errors = {name: error for name, error in self._start_errors.items() if name not in self._up()}
+        elif starts := self._start_empty_members(plan):
+            self._try(starts)
+            quorum = self._await_quorum()
+        corrupt = [replica.name for replica in plan.quorum.wanted if replica.is_corrupt]
+        errors = {**{name: f"{name} stays down: {disks.errors[name]}" for name in corrupt}, **self._start_errors}
+        errors = {name: error for name, error in errors.items() if name not in self._up()}
         return Recovered(quorum, journal is not None, errors, () if journal else plan.outdated)
 
     def _unfinished_recovery(self) -> Journal | None:
@@ -164,23 +177,25 @@ class Recovery:
                     f"{name} to apply it. Then try again"
                 )
 
-    def _restart(self, plan: RecoveryPlan) -> None:
-        for step in self._restart_steps(plan):
-            try:
-                self._do([step])
-            except ClusterError as error:
-                if step.action is not Action.START:
-                    raise
-                self._start_errors[step.server] = str(error)  # The others may have a quorum without it.
-
-    def _restart_steps(self, plan: RecoveryPlan) -> Iterator[Step]:
+    def _undo_faults(self, plan: RecoveryPlan) -> Iterator[Step]:
+        """Undo every injected fault, because the disks don't show which ones matter."""
         # Healing could give an abandoned history its quorum back.
         yield from (Step(Action.STOP, name) for name in plan.outdated if name in self._up())
         paused = [name for name, node in self._nodes.items() if node.state() == PAUSED]
         yield from (Step(Action.RESUME, name) for name in paused if name not in plan.outdated)
         if self._cluster.plan.spec.faults:
             yield Step(Action.HEAL)
-        yield from (Step(Action.START, name) for name in plan.to_start if name not in self._up())
+
+    def _quorum_steps(self, plan: RecoveryPlan) -> Iterator[Step]:
+        yield from (Step(Action.START, one.name) for one in plan.quorum.needed if one.name not in self._up())
+        for announcement in () if plan.is_forced else plan.quorum.announcements:
+            moved, listener = announcement.moved, announcement.listener
+            if self._start_errors.keys().isdisjoint((moved.name, listener.name)):
+                yield Step(Action.ANNOUNCE, moved.name, addresses=(listener.address,))
+
+    def _start_empty_members(self, plan: RecoveryPlan) -> list[Step]:
+        empty = [one.name for one in plan.quorum.wanted if one.is_empty and one not in plan.quorum.needed]
+        return [Step(Action.START, name) for name in empty if name not in self._up()]
 
     def _has_quorum_elsewhere(self, plan: RecoveryPlan) -> bool:
         """Return whether there's a quorum after all. It can include members whose disks aren't known."""
@@ -214,8 +229,8 @@ class Recovery:
         return journal
 
     def _stop_steps(self, plan: RecoveryPlan, up: set[str]) -> list[Step]:
-        local = [self._nodes[name].plan.rpc_address for name in plan.to_start]
-        addresses = (*local, *(server.address for server in plan.external))
+        local = [one.address for one in (*plan.quorum.wanted, *plan.quorum.needed) if one.name not in plan.outdated]
+        addresses = (*dict.fromkeys(local), *(server.address for server in plan.external))
         stops = [Step(Action.STOP, name) for name in self._nodes if name in up]
         return [*stops, Step(Action.CHECK_STOPPED, addresses=addresses)]
 
@@ -253,11 +268,11 @@ class Recovery:
 
     def _await_quorum(self) -> Quorum:
         plan, disks = self._inspect()
-        is_possible = plan.external or electable([log for log in disks.logs if log.name in self._up()])
+        is_possible = plan.external or can_elect(log for log in disks.logs if log.name in self._up())
         deadline = time.monotonic() + (READY_TIMEOUT_S if is_possible or not self._start_errors else 0)
         while (quorum := self._quorum(plan)) is None:
             if time.monotonic() > deadline:
-                causes = "; ".join(self._start_errors.values())
+                causes = "; ".join([*self._start_errors.values(), *self._other_errors.values()])
                 advice = f"Fix this and try again: {causes}" if causes else "For the cause, run 'raftsim why'"
                 raise ClusterError(f"there's no leader, although enough servers have their data. {advice}")
             time.sleep(POLL_S)
@@ -287,7 +302,10 @@ class Recovery:
             disks = read_disks(self._nodes.values())
         if disks.errors and not disks.logs:
             raise ClusterError(f"no server has a readable log: {'; '.join(map(str, disks.errors.values()))}")
-        return plan_recovery(disks.logs, self._ids), disks
+        found: dict[str, StoredLog | StorageError] = {**{log.name: log for log in disks.logs}, **disks.errors}
+        spec, cluster_id = self._cluster.plan.spec, self._cluster.plan.cluster_id
+        processes = [local_process(node, "https" if spec.tls else "http") for node in self._nodes.values()]
+        return plan_recovery([with_log(one, found.get(one.name), cluster_id) for one in processes], disks.logs), disks
 
     def _others_with_data(self, plan: RecoveryPlan) -> list[str]:
         return [name for name, node in self._nodes.items() if name != plan.survivor.name and node.has_data()]
@@ -299,6 +317,14 @@ class Recovery:
         for step in steps:
             self._operator.show_step(step)
             perform(self._cluster, step)
+
+    def _try(self, steps: Iterable[Step]) -> None:
+        """Continue after a step that fails, because the other servers may have a quorum without its server."""
+        for step in steps:
+            try:
+                self._do([step])
+            except ClusterError as error:
+                (self._start_errors if step.action is Action.START else self._other_errors)[step.server] = str(error)
 
 
 def _require_access(disks: Disks, names: Iterable[str]) -> None:
@@ -317,7 +343,7 @@ def _loses_no_more(plan: RecoveryPlan, confirmed: RecoveryPlan) -> bool:
 
 
 def _old_history_has_quorum(plan: RecoveryPlan, disks: Disks) -> bool:
-    return bool(electable([log for log in disks.logs if log.name in plan.outdated]))
+    return can_elect(log for log in disks.logs if log.name in plan.outdated)
 
 
 def _peers_steps(plan: RecoveryPlan) -> list[Step]:

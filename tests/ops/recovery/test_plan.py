@@ -5,8 +5,10 @@ from dataclasses import replace
 import pytest
 
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.recovery_plan import plan_recovery
 from raftsim.local_cluster.stored_logs import StoredLog
+from raftsim.ops.recovery.plan import plan_recovery
+from raftsim.ops.why.local_disks import with_log
+from raftsim.products.observation import LocalProcess
 from raftsim.raft.config import Change, enter_joint, of, simple
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.history import History
@@ -19,12 +21,19 @@ def log(name, config=THREE, end=(2, 10), **fields):
 
 
 def plan(*logs):
-    return plan_recovery(logs, {name: name for name in "abcde"})
+    by_name = {log.name: log for log in logs}
+    addresses = {server.id: server.address for server in FIVE.servers}
+    stopped = [LocalProcess(id=id, name=id, raft_address=address, running=False) for id, address in addresses.items()]
+    return plan_recovery([with_log(process, by_name.get(process.name), "") for process in stopped], logs)
+
+
+def names(replicas):
+    return "".join(replica.name for replica in replicas)
 
 
 def test_majority_of_disks_only_needs_the_members_started():
     result = plan(log("a"), log("b", end=(1, 3)), log("d", FIVE, end=(1, 2)))
-    assert (result.is_forced, result.to_start) == (False, ("a", "b", "c"))
+    assert (result.is_forced, names(result.quorum.needed), names(result.quorum.wanted)) == (False, "ab", "abc")
 
 
 def test_higher_term_beats_a_longer_log():
@@ -40,7 +49,7 @@ def test_replaced_disk_has_no_vote_but_can_have_the_best_log():
 def test_uncommitted_configuration_does_not_hide_a_quorum():
     result = plan(log("a", of(*"abde"), end=(2, 11)), log("b"), log("c"))
     assert not result.is_forced
-    assert {"b", "c"} <= set(result.to_start)
+    assert {"b", "c"} <= set(names(result.quorum.needed))
 
 
 def test_removed_server_does_not_complete_an_outdated_quorum():
@@ -69,7 +78,11 @@ def test_returning_server_regains_its_vote_and_external_member_is_reported():
 
 def test_servers_of_an_abandoned_history_stay_down():
     result = plan(log("a", end=(1, 2), history=History("second", 1)), log("b"), log("c"))
-    assert (result.survivor.name, result.to_start, result.outdated) == ("a", ("a",), ("b", "c"))
+    assert (result.survivor.name, names(result.quorum.needed), result.outdated) == ("a", "a", ("b", "c"))
+
+
+def test_first_election_also_needs_the_empty_servers():
+    assert names(plan(log("a", end=(0, 1)), log("b", end=(0, 1))).quorum.needed) == "abc"
 
 
 def test_no_log_is_chosen_without_evidence():
