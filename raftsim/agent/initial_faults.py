@@ -1,6 +1,7 @@
 """Read faults.json at startup. It holds previously injected faults, and settings that have no configuration key.
 
-Scenarios and drills write this file for servers that run with `-faults`. Operators don't need it.
+Scenarios and drills write this file for servers that run with `-faults`. Operators don't need it. It can also
+specify a `leadership_log`, which a request can't, because the server writes to that path.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from raftsim.base.input.nesting import load_json
 from raftsim.base.input.size import within_size
 from raftsim.base.quoting import quoted
 from raftsim.network.faults import Faults
+from raftsim.network.leadership_log import LeadershipLog
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.storage.file_system import FileSystem
@@ -38,6 +40,8 @@ def read_initial_faults(
         overrides = document.pop("settings", {})
         settings = _with_overrides(settings, overrides)
         node_settings = _with_overrides(node_settings, overrides)
+        if (log_path := document.pop("leadership_log", None)) is not None:
+            faults.record_leadership(LeadershipLog(Path(log_path)))
         faults.change(document)
     except FileNotFoundError:
         pass

@@ -8,6 +8,7 @@ rows describe.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
@@ -34,12 +35,16 @@ class Repair:
 
 
 class FaultTable(Generic[_World]):
-    """The active faults in `world`, oldest first. `observer` is called before each injection and each needed repair."""
+    """The active faults in `world`, oldest first. `observer` is called before each injection and each needed repair.
+
+    Each injection runs inside `timer(fault)`, and each repair inside `timer(None)`.
+    """
 
     def __init__(self, world: _World) -> None:
         self.world = world
         self.rows: list[ActiveFault] = []
         self.observer: Callable[[AnyFault | Repair], None] | None = None
+        self.timer: Callable[[AnyFault | None], AbstractContextManager[object]] = nullcontext
 
     def of(self, kind: type[AnyFault], location: str = "") -> list[ActiveFault]:
         """Return the rows for a class and its subclasses, on one server or everywhere."""
@@ -51,7 +56,8 @@ class FaultTable(Generic[_World]):
             self.observer(fault)
         same_location = [row for row in self.rows if row.fault.location == fault.location]
         self.forget(row for row in same_location if isinstance(fault, row.fault.ended_by))
-        row = ActiveFault(fault, fault.inject(self.world, self._faults(fault.family, fault.location)))
+        with self.timer(fault):
+            row = ActiveFault(fault, fault.inject(self.world, self._faults(fault.family, fault.location)))
         if not isinstance(fault, InstantFault):
             self.rows.append(row)
         return row
@@ -68,7 +74,8 @@ class FaultTable(Generic[_World]):
         """Clear whichever of these faults are still active, preserving any effects that other faults also cause."""
         ended = [row.fault for row in self.forget(rows)]
         for family, location in dict.fromkeys((fault.family, fault.location) for fault in ended):
-            family.clear(self.world, location, self._faults(family, location))
+            with self.timer(None):
+                family.clear(self.world, location, self._faults(family, location))
 
     def needs_repair(self, kind: type[Fault[_World]], location: str = "") -> bool:
         return kind.needs_repair(self.world, location, self._faults(kind.family, location))
@@ -83,7 +90,8 @@ class FaultTable(Generic[_World]):
         if is_needed and self.observer is not None:
             self.observer(Repair(family, location))
         self.forget(self.of(family, location))
-        family.clear(self.world, location, ())
+        with self.timer(None) if is_needed else nullcontext():
+            family.clear(self.world, location, ())
         return is_needed
 
     def forget(self, rows: Iterable[ActiveFault]) -> list[ActiveFault]:

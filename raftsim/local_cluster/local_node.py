@@ -81,6 +81,11 @@ class ClusterNode:
         return Path(self.plan.data_dir) / "server" / FAULTS
 
     @property
+    def leadership_path(self) -> Path:
+        """The file in which a scenario's server records when it could commit. A wipe doesn't remove it."""
+        return self.directory / "leadership.bin"
+
+    @property
     def raft_dir(self) -> Path:
         """The directory that holds the Raft log and snapshots."""
         return Path(self.plan.data_dir) / "server" / "raft"

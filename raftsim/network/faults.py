@@ -10,10 +10,12 @@ from __future__ import annotations
 import errno
 import time
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any, Final
 
 from raftsim.network.clock import FaultyClock
 from raftsim.network.disk_faults import DiskFaults
+from raftsim.network.leadership_log import LeadershipLog
 from raftsim.network.link_faults import Hold, LinkFaults
 from raftsim.raft.messages import Message
 from raftsim.server.faults import fault_json
@@ -40,7 +42,8 @@ class Faults:
         self.links = LinkFaults()
         self.disk = DiskFaults()
         self.clock = FaultyClock()
-        self.acts: Final[Mapping[str, Callable[[Any], None]]] = {APPLY: self._applied, DELIVER: self._delivered}
+        self.acts: Final[dict[str, Callable[[Any], None]]] = {APPLY: self._applied, DELIVER: self._delivered}
+        self.leadership_log: LeadershipLog | None = None
         self._apply_s = 0.0
         self._slow_applies = 0
         self._messages = 0
@@ -51,6 +54,11 @@ class Faults:
         validated = [self._parsers[section](value) for section, value in sections.items()]
         for apply in validated:
             apply()
+
+    def record_leadership(self, log: LeadershipLog) -> None:
+        """Also pass the server's events to `log`. Call this before the server starts."""
+        self.leadership_log = log
+        self.acts.update({kind: partial(log.observe, kind) for kind in log.kinds if kind != DELIVER})
 
     def report(self) -> dict[str, Any]:
         """Return the effects that the faults have had so far, as plain data."""
@@ -173,6 +181,8 @@ class Faults:
     def _delivered(self, message: object) -> None:
         if isinstance(message, Message):
             self._messages += 1
+        if self.leadership_log is not None:
+            self.leadership_log.observe(DELIVER, message)
 
 
 def _hold(spec: Mapping[str, Any]) -> Hold:

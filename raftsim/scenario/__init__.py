@@ -8,7 +8,7 @@ The public API consists of `Cluster`, the types of its arguments and results, an
 - `simulated/`, `agents/`, `live/`: the implementations of `Target` for the two tiers and for live servers
 - `tiers.py`: creates the target for a scenario's tier
 - `runner.py`, `record_replay.py`, `python_api.py`: run a scenario in full, with a trace, or step by step from Python
-- `single_run.py`, `run_summary.py`, `junit_xml.py`: one run of `raftsim run`, its downtime, and its result for CI
+- `single_run.py`, `junit_xml.py`: one run of `raftsim run`, and its result for CI
 - `step_parser.py`: parses single steps for Python programs and the web UI
 - `recording.py`: saves the calls of a Python program as a scenario file
 - `live_runner.py`: runs a scenario on live servers, which simulated runs must not import
@@ -27,9 +27,11 @@ __all__ = [
     "Condition",
     "Configuration",
     "Ended",
+    "Figures",
     "FinalCondition",
     "Head",
     "InvariantBroken",
+    "Outage",
     "Outcome",
     "PeerChange",
     "RequestFailed",
@@ -43,9 +45,11 @@ _MODULES: Final = {
     "Condition": ".language.condition_types",
     "Configuration": ".model.membership",
     "Ended": ".steps.run_context",
+    "Figures": "..trace.timeline.figures",
     "FinalCondition": ".language.condition_types",
     "Head": ".language.head_types",
     "InvariantBroken": ".model.target",
+    "Outage": "..trace.timeline.figures",
     "PeerChange": ".model.membership",
     "RequestFailed": "..base.errors",
     "TargetError": ".model.target",
@@ -63,6 +67,7 @@ if TYPE_CHECKING:
     from raftsim.scenario.python_api import Cluster
     from raftsim.scenario.steps.run_context import Ended
     from raftsim.server.requests import Outcome
+    from raftsim.trace.timeline.figures import Figures, Outage
 else:
 
     def __getattr__(name: str) -> object:

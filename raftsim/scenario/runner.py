@@ -107,6 +107,8 @@ async def run_in_context(
     for batch in context.batches:
         batch.give_up()
         report.writes += batch.counts()
+    report.figures = context.figures()
+    report.elections = report.figures.elections or report.elections  # Polls can miss a short-lived leader.
     report.digest = target.digest()
     report.events = target.events()
     report.wall_s = perf_counter() - started

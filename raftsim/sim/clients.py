@@ -25,6 +25,7 @@ from raftsim.machine.sessions import register_command, session_command
 from raftsim.server.requests import BAD_RESULT, INVALID, OK, REFUSED, UNKNOWN, Command, Outcome, Query
 from raftsim.sim.sample_requests import Samples
 from raftsim.sim.workload import Mix, with_values
+from raftsim.trace.timeline.write_stalls import READS, TimedRequest
 
 SESSION_RESULTS: Final = Limits().results  # the number of results that a session caches
 
@@ -89,7 +90,7 @@ class Clients:
         self.stopped = False
         self.operations: list[Operation] = []
         self.in_flight: dict[int, Operation] = {}
-        self.failed_calls: list[tuple[float, float]] = []  # start and end times of the calls that failed
+        self.failed_calls: list[tuple[Operation, float, str]] = []  # each with its end time and its outcome
         self._rngs = [Random(f"{seed}/client/{number + 1}") for number in range(load.clients)]
         for number, rng in enumerate(self._rngs):
             _Client(self, f"{name}{number + 1}", rng).schedule_next()
@@ -118,7 +119,21 @@ class Clients:
 
         The end time of an in-flight call is `inf`.
         """
-        return self.failed_calls + [(operation.called, inf) for operation in self.in_flight.values()]
+        failed = [(operation.called, ended_s) for operation, ended_s, _ in self.failed_calls]
+        return failed + [(operation.called, inf) for operation in self.in_flight.values()]
+
+    def writes(self) -> list[TimedRequest]:
+        """Return the times and the outcome of every write, including those that were refused or are in flight."""
+        calls: list[tuple[Operation, float | None, str]] = [
+            *((operation, operation.returned, OK) for operation in self.operations if operation.returned is not None),
+            *self.failed_calls,
+            *((operation, None, UNKNOWN) for operation in self.in_flight.values()),
+        ]
+        return [
+            TimedRequest(operation.function, operation.called, ended_s, outcome)
+            for operation, ended_s, outcome in calls
+            if operation.function not in READS
+        ]
 
     def history(self) -> list[Operation]:
         """Return every operation that may have taken effect, sorted by call time.
@@ -211,7 +226,7 @@ class _Client:
         if outcome.kind == OK:
             self._script.answered(operation, outcome.value, self.world.now)
         else:
-            clients.failed_calls.append((operation.called, self.world.now))
+            clients.failed_calls.append((operation, self.world.now, outcome.kind))
         if outcome.kind != REFUSED:  # This comes last, because a live run reads the list from another thread.
             clients.operations.append(operation)
         if self.load.open_loop_interval_s is None:

@@ -10,8 +10,8 @@ import pytest
 from raftsim.report.message_diagram import LANE, lanes
 from raftsim.report.report_model import Message, Scene, Traffic
 from raftsim.report.report_page import page
-from raftsim.scenario.run_summary import RunSummarizer
 from raftsim.scenario.steps.run_report import Report
+from raftsim.trace.timeline.figures_text import summary
 from tests.report.runs import from_text, played, trace
 
 
@@ -47,4 +47,4 @@ def test_partial_trace_makes_no_claims_about_clients_votes_or_commits() -> None:
 
 
 def test_live_run_without_observations_does_not_rule_out_a_leader() -> None:
-    assert RunSummarizer().summarize(Report("unreachable", "", 1)) == "No leader was observed."
+    assert summary(Report("unreachable", "", 1).figures) == "No leader was observed."

@@ -13,6 +13,7 @@ from raftsim.check.violation import InvariantViolated
 from raftsim.scenario.agents.agent_servers import AgentServers
 from raftsim.scenario.live.server_links import RequestTicket
 from raftsim.scenario.model.client_group import ClientGroup
+from raftsim.scenario.model.meter import Meter
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import CallTicket, ClientRun, InvariantBroken, TargetError, Ticket
@@ -25,6 +26,7 @@ from raftsim.sim.sample_requests import request_text
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.server_config import Observer
 from raftsim.trace.digest import Digest
+from raftsim.trace.timeline.cluster_watch import ClusterWatch
 
 
 class _ThisThread(threading.local):
@@ -52,6 +54,9 @@ class AgentTarget:
         self._world = self.faults.world
         self._invariants = self._world.recorder.invariants
         self.fault_table = self._world.faults
+        watch = ClusterWatch(scenario.cluster.settings.heartbeat_interval_s)
+        self._world.recorder.add_observer(watch)
+        self.meter = Meter(self.now, self.fault_table, watch.leadership)
         self.first_checked = self._invariants.first_checked
         self.reference = self.faults.reference
         self.samples = None if self.reference is None else self.reference.samples
@@ -149,10 +154,12 @@ class AgentTarget:
     def submit(self, name: str, request: ClientRequest) -> Ticket:
         ticket = RequestTicket()
         time_ns = EPOCH_NS + int(self._world.now * 1e9)
-        self.faults.clients.submit(name, request_of(request, time_ns, self.samples), ticket.end)
+        sent = request_of(request, time_ns, self.samples)
+        self.faults.clients.submit(name, sent, self.meter.timed(sent, ticket.end))
         return ticket
 
     def call(self, name: str, call: Call) -> CallTicket:
+        self.meter.note_call(call, self.ids)
         return self.faults.clients.call(name, call)
 
     def clients(self, group: ClientGroup, name: str) -> ClientRun:

@@ -59,6 +59,7 @@ class LiveFaultState:
         self._settings = settings  # applied to every server at startup
         self.desired: dict[str, DesiredFaults] = {}
         self.counts_effects = True  # whether to query the servers for their counts
+        self.records_leadership = False  # whether the servers that start from now on keep a leadership log
         self._cluster = cluster
         self._pending: dict[str, set[str]] = {}  # fault sections that haven't been sent to paused servers yet
         self._reports: dict[str, dict[str, Any]] = {}  # the latest report from each running server
@@ -97,9 +98,12 @@ class LiveFaultState:
 
     def write(self, name: str) -> None:
         """Write the faults to the file that the server reads on startup."""
-        path = self._cluster.nodes[name].faults_path
-        path.parent.mkdir(parents=True, exist_ok=True)
-        write_atomically(path, json.dumps({"settings": self._settings, **self.desired[name].plain()}))
+        node = self._cluster.nodes[name]
+        log = {"leadership_log": str(node.leadership_path.absolute())} if self.records_leadership else {}
+        node.faults_path.parent.mkdir(parents=True, exist_ok=True)
+        write_atomically(
+            node.faults_path, json.dumps({"settings": self._settings, **log, **self.desired[name].plain()})
+        )
 
     # Process lifecycle
 

@@ -12,12 +12,13 @@ from raftsim.check import Operation
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, ProductNode
 from raftsim.machine.variable_commands import decode_command
-from raftsim.scenario.live.server_links import RequestTicket, ServerLinks
+from raftsim.scenario.live.server_links import ServerLinks
 from raftsim.scenario.model.client_group import ANSWER_TIMEOUT_S, ClientGroup, ServerDirectory
 from raftsim.scenario.model.variable_requests import ITEM
 from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, UNREACHABLE, Command, Outcome, Query
 from raftsim.sim.clients import Clients
 from raftsim.sim.sample_requests import Samples
+from raftsim.trace.timeline.write_stalls import TimedRequest
 
 _MAX_CONCURRENT: Final = 256  # maximum concurrent requests to a product, one per thread (the rest are queued)
 T = TypeVar("T")
@@ -55,11 +56,9 @@ class LiveClients:
 
         return asyncio.run_coroutine_threadsafe(wrapper(), self._loop).result()
 
-    def request(self, name: str, request: Command | Query) -> RequestTicket:
+    def request(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
         """Send a request to a server, without retries."""
-        ticket = RequestTicket()
-        self._loop.call_soon_threadsafe(self._start, name, request, ticket.end, REQUEST_S)
-        return ticket
+        self._loop.call_soon_threadsafe(self._start, name, request, done, REQUEST_S)
 
     def close(self) -> None:
         """Cancel all requests and close the connections."""
@@ -158,6 +157,9 @@ class LiveClientRun:
 
     def unanswered(self) -> list[tuple[float, float]]:
         return self._live_clients.call(self._clients.unanswered)
+
+    def writes(self) -> list[TimedRequest]:
+        return self._live_clients.call(self._clients.writes)
 
     def history(self) -> list[Operation]:
         return self._live_clients.call(self._clients.history)

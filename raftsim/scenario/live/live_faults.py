@@ -27,6 +27,7 @@ from raftsim.scenario.live.fault_state import FOREVER_S, DesiredFaults, LiveFaul
 from raftsim.scenario.live.live_api import call
 from raftsim.scenario.live.live_disk import LiveDisk
 from raftsim.scenario.live.live_hold import LiveHold
+from raftsim.scenario.live.live_meter import LiveMeter
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import Pairs
@@ -41,14 +42,24 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
     """Implements `Faults` and the fault primitives.
 
     On live servers, a scenario's `network` and `disks` sections are also injected as faults. The scenario's
-    settings replace a server's own when it starts, unless `keeps_settings` is set.
+    settings replace a server's own when it starts, unless `keeps_settings` is set. With `records_leadership`, a server
+    that starts records the evidence for `meter`.
     """
 
-    def __init__(self, cluster: LocalCluster, scenario: Scenario, *, keeps_settings: bool = False) -> None:
+    def __init__(
+        self,
+        cluster: LocalCluster,
+        scenario: Scenario,
+        *,
+        keeps_settings: bool = False,
+        records_leadership: bool = False,
+    ) -> None:
         super().__init__(cluster)
         servers = scenario.cluster
         settings = {} if keeps_settings else _plain(servers.settings) | _plain(servers.node_settings)
         self.fault_state = LiveFaultState(cluster, settings)
+        self.fault_state.records_leadership = records_leadership
+        self.meter = LiveMeter(cluster, self.table, servers.settings.heartbeat_interval_s)
         self._desired = self.fault_state.desired
         self.holds: list[LiveHold] = []
         self.start_failures: dict[str, str] = {}  # why a server's latest restart failed

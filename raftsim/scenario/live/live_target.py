@@ -28,6 +28,7 @@ from raftsim.scenario.live.live_clients import LiveClients
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.on_product import slack_of
 from raftsim.scenario.live.premises import product_config
+from raftsim.scenario.live.server_links import RequestTicket
 from raftsim.scenario.model.client_group import MAX_CLIENTS, ClientGroup
 from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.scenario_model import Scenario
@@ -35,6 +36,7 @@ from raftsim.scenario.model.target import ClientRun, Pairs, TargetError, Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, request_of
 from raftsim.server.status_types import ServerStatus
 from raftsim.sim.sample_requests import Samples
+from raftsim.trace.timeline.leader_watch import Window
 
 POLL_S = 0.02
 PRODUCT_POLL_S = 0.1  # products take several milliseconds to report their status
@@ -55,7 +57,7 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
             cluster = LocalCluster.create(
                 Path(directory) / "cluster", spec_of(scenario), tied=True, adapter_of=adapter_of
             )
-            faults = LiveFaults(cluster, scenario)
+            faults = LiveFaults(cluster, scenario, records_leadership=True)
             try:
                 cluster.start()
                 with closing(LiveTarget(cluster, faults, seed, slack)) as target:
@@ -67,11 +69,16 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
 
 
 class LiveTarget:
-    """Implements `Target` for a cluster that is already running."""
+    """Implements `Target` for a cluster that is already running.
+
+    The scenario time starts now, or at `started`, which is a value of `time.monotonic`.
+    """
 
     invariants = ()  # invariant checkers need every event, which live servers don't provide
 
-    def __init__(self, cluster: LocalCluster, faults: LiveFaults, seed: int, slack: float) -> None:
+    def __init__(
+        self, cluster: LocalCluster, faults: LiveFaults, seed: int, slack: float, started: float | None = None
+    ) -> None:
         program = cluster.plan.spec.program
         self.slack = slack * slack_of(program)
         self._poll_s = PRODUCT_POLL_S if program else POLL_S
@@ -88,7 +95,8 @@ class LiveTarget:
         self._statuses: dict[str, ServerStatus | None] = {}
         self._status_reads: dict[str, Future[ServerStatus | None]] = {}  # those whose results haven't been used
         self._polled = 0.0  # when the statuses were last polled
-        self._started = time.monotonic()
+        self.meter = faults.meter
+        self.meter.started = time.monotonic() if started is None else started
         self._live_clients = LiveClients(cluster, self.now, self)
         self._poll()
 
@@ -117,11 +125,14 @@ class LiveTarget:
         return self._cluster.nodes[name].plan.rpc_address
 
     def now(self) -> float:
-        return time.monotonic() - self._started
+        return self.meter.now()
 
     def statuses(self) -> Mapping[str, ServerStatus | None]:
         if time.monotonic() - self._polled > self._poll_s:  # any status may have changed during a long call
             self._poll()
+        return self._latest_statuses()
+
+    def _latest_statuses(self) -> Mapping[str, ServerStatus | None]:
         statuses = {name: self._statuses.get(name) for name in self.names}
         if not self._cluster.plan.spec.program:
             return statuses
@@ -160,9 +171,13 @@ class LiveTarget:
         """Do nothing, because live servers have no trace."""
 
     def submit(self, name: str, request: ClientRequest) -> Ticket:
-        return self._live_clients.request(name, request_of(request, time.time_ns(), self.samples))
+        ticket = RequestTicket()
+        sent = request_of(request, time.time_ns(), self.samples)
+        self._live_clients.request(name, sent, self.meter.timed(sent, ticket.end))
+        return ticket
 
     def call(self, name: str, request: Call) -> LiveCall:
+        self.meter.note_call(request, self.ids)
         return LiveCall(self._requests.submit(call, self._cluster.nodes[name], request, self._cluster.credentials))
 
     def clients(self, group: ClientGroup, name: str) -> ClientRun:
@@ -206,12 +221,18 @@ class LiveTarget:
         """
         for _ in range(2):
             before = _ready_leaders(self._statuses)
+            started = time.monotonic()
             self._read_statuses()
+            self._measure(started)
             if _ready_leaders(self._statuses) <= before:
                 break
         if any(not hold.over for hold in self.faults.holds):
             self.faults.fault_state.refresh()
         self._polled = time.monotonic()
+
+    def _measure(self, poll_started: float) -> None:
+        if self._cluster.plan.spec.program:  # raftsim's own servers record their leadership
+            self.meter.polled.note(Window(poll_started - self.meter.started, self.now()), self._latest_statuses())
 
     def _read_statuses(self) -> None:
         """Update every server's status, except for a server that a `slow` fault keeps busy.

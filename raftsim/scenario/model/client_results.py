@@ -10,6 +10,7 @@ from math import inf
 
 from raftsim.check import Operation
 from raftsim.scenario.model.target import ClientRun
+from raftsim.trace.timeline.write_stalls import TimedRequest
 
 
 class ClientGroupResults:
@@ -65,6 +66,10 @@ class ClientGroupResults:
         return sorted(
             (operation for run in self._runs for operation in run.history()), key=lambda operation: operation.called
         )
+
+    def writes(self) -> list[TimedRequest]:
+        """Return the times and the outcome of every write."""
+        return [write for run in self._runs for write in run.writes()]
 
     def acked(self, since: float) -> int:
         """Return the number of acknowledged operations that started after `since`."""

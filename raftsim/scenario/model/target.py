@@ -10,6 +10,7 @@ from raftsim.check.violation import Violation
 from raftsim.faults.fault import EffectCount
 from raftsim.faults.table import FaultTable
 from raftsim.scenario.model.client_group import ClientGroup
+from raftsim.scenario.model.meter import Meter
 from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.variable_requests import ClientRequest
 from raftsim.server.faults.link_model import NetworkModel
@@ -17,6 +18,7 @@ from raftsim.server.requests import Outcome
 from raftsim.server.status_types import ServerStatus
 from raftsim.sim.reference_machine import Reference
 from raftsim.sim.sample_requests import Samples
+from raftsim.trace.timeline.write_stalls import TimedRequest
 
 Pairs = Collection[tuple[str, str]]  # one-way links, as (src, dst) server names
 
@@ -49,6 +51,10 @@ class Target(Protocol):
     @property
     def fault_table(self) -> FaultTable[Any]:
         """The table that injects and clears faults. A scenario is rejected up front if the world lacks a primitive."""
+
+    @property
+    def meter(self) -> Meter:
+        """The source of the run's figures. The target reports its requests to it."""
 
     def now(self) -> float:
         """Return the scenario time, in seconds since the start."""
@@ -206,6 +212,9 @@ class ClientRun(Protocol):
 
         A call in flight has an end time of inf.
         """
+
+    def writes(self) -> list[TimedRequest]:
+        """Return the times and the outcome of every write."""
 
     def history(self) -> list[Operation]:
         """Return `operations` plus the in-flight operations, which are marked as pending."""

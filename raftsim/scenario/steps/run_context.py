@@ -39,6 +39,7 @@ from raftsim.scenario.steps.step_syntax import Syntax
 from raftsim.scenario.steps.timed_actions import TimedActions
 from raftsim.scenario.verdicts import Verdict
 from raftsim.server.status_types import ServerStatus
+from raftsim.trace.timeline.figures import Figures
 
 _BINDING: Final = " (as %s)"
 OnOutput = Callable[["Line"], None]
@@ -209,6 +210,11 @@ class RunContext:
         ticket = self.target.submit(name, request)
         self.requests.add(request, called, ticket)
         return ticket
+
+    def figures(self) -> Figures:
+        """Return the run's figures so far."""
+        groups = self.server_groups.history.client_results.values()
+        return self.target.meter.figures([write for results in groups for write in results.writes()])
 
     def record_write(self, write: DirectWrite, outcome: str) -> None:
         """Record the outcome of a write that isn't part of a `put` step."""

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import asdict, dataclass, field
-from typing import Final, TypedDict
+from typing import Any, Final, TypedDict
 
 from raftsim.check import CheckResult, Operation
 from raftsim.check.violation import Violation
 from raftsim.scenario.verdicts import Verdict
+from raftsim.trace.timeline.figures import Figures
 
 PASS: Final = "pass"
 VIOLATED: Final = "violated"  # an invariant or condition failed, a wait timed out, or a write was lost
@@ -55,6 +56,7 @@ class ReportJson(TypedDict):
     line: int
     seed: int
     story: str
+    figures: dict[str, Any]  # see `Figures.plain`
     faults: list[FaultJson]
     checked: dict[str, int]  # the fields of `Checked`
     digest: str | None
@@ -103,12 +105,12 @@ class Report:
     virtual_s: float | None = None  # simulated runs only
     first_checked: dict[str, float] = field(default_factory=dict)  # when each invariant was first checked
     wall_s: float = 0.0
-    # A one-sentence summary of the leaderless periods and write downtime, if the caller observed the run.
-    story: str = ""
+    story: str = ""  # `figures` in one sentence, for `raftsim run`
     page: object = None  # the `Run` for an HTML report, whose type is in a package that this one can't import
     advice: str = ""
     logs: str = field(default="", repr=False)  # the agents' output, in the agent tier
     summary: str = ""  # the statistics of a swarm plan's run, which has no expectations or writes to count
+    figures: Figures = field(default_factory=Figures)
 
     @property
     def judge(self) -> str:
@@ -145,6 +147,7 @@ class Report:
             "line": self.line,
             "seed": self.seed,
             "story": self.story,
+            "figures": self.figures.plain(),
             "faults": [{"fault": fault, "effect_count": count, "felt": count} for fault, count in self.faults],
             "checked": asdict(self.checked),
             "digest": self.digest,

@@ -36,4 +36,5 @@ class VirtualTarget(SimTarget):
 
     def submit(self, name: str, request: ClientRequest) -> Ticket:
         """Send a request whose timestamp matches the program's wall clock."""
-        return self._world.submit(name, request_of(request, EPOCH_NS + int(self.now() * 1e9)))
+        sent = request_of(request, EPOCH_NS + int(self.now() * 1e9))
+        return self._world.submit(name, sent, self.meter.timed(sent))

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from math import inf
 from typing import Final
 
 from raftsim.trace.client_history import OK, UNKNOWN
 
-READS: Final = frozenset({"read", "get", "list"})
+READS: Final = frozenset({"read", "get", "list", "query"})
 
 
 @dataclass(slots=True)
@@ -29,6 +29,50 @@ class WriteStall:
     since_s: float
     lasted_s: float
     served_again: bool
+
+
+def longest_stall(
+    writes: Sequence[TimedRequest], start_s: float, end_s: float, outages: Sequence[tuple[float, float]]
+) -> WriteStall | None:
+    """Return the longest stall after `start_s`, or None if no write was waiting then.
+
+    A client that sends nothing isn't waiting. But once a write has failed during an outage, the stall continues until
+    that outage ends, because a retry would have failed too. `outages` has their start and end times.
+    """
+    successes = sorted(write.returned_s for write in writes if write.ended == OK and write.returned_s is not None)
+    stalls = []
+    position = 0
+    for since_s, until_s in _waiting_periods(writes, end_s, outages):
+        if until_s <= start_s:
+            continue
+        previous_s = max(since_s, start_s)
+        while position < len(successes) and (success_s := successes[position]) <= until_s:
+            position += 1
+            if success_s >= previous_s:
+                stalls.append((success_s - previous_s, previous_s, True))
+                previous_s = success_s
+        if previous_s < until_s:
+            stalls.append((until_s - previous_s, previous_s, until_s < end_s))
+    if not stalls:
+        return None
+    lasted_s, since_s, ended = max(stalls, key=lambda stall: stall[0])
+    return WriteStall(since_s, lasted_s, ended)
+
+
+def _waiting_periods(
+    writes: Sequence[TimedRequest], end_s: float, outages: Sequence[tuple[float, float]]
+) -> Iterator[tuple[float, float]]:
+    """Yield the periods in which at least one client was waiting to write."""
+    since_s = until_s = -inf
+    for write in sorted(writes, key=lambda write: write.called_s):
+        if write.called_s > until_s:
+            yield since_s, until_s
+            since_s = write.called_s
+        ended_s = end_s if write.returned_s is None else write.returned_s
+        if write.ended != OK:
+            ended_s = next((to_s for from_s, to_s in outages if from_s <= ended_s <= to_s), ended_s)
+        until_s = max(until_s, ended_s)
+    yield since_s, until_s
 
 
 def longest_write_stall(clients: Mapping[str, Sequence[TimedRequest]], end_s: float) -> WriteStall | None:

@@ -1,0 +1,135 @@
+"""Pass servers' events to a `LeaderWatch` for each leader, and collect the periods in which they could commit."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import Final
+
+from raftsim.trace import events
+from raftsim.trace.events import Event
+from raftsim.trace.timeline.leader_watch import RESOLUTION_S, LeaderWatch, Window, WorkingPeriod
+from raftsim.trace.timeline.measurement import Leadership
+from raftsim.trace.timeline.read_roles import LEADER
+
+TRANSFER_REQUEST: Final = "TransferLeadership"
+STOPS: Final = (events.CRASH, events.HALT, events.ERROR)
+
+
+class ClusterWatch:
+    """An observer of a running cluster. `listeners` has a faster one for each kind of event that matters.
+
+    `leaders` has the watch of each server that is currently a leader.
+    """
+
+    def __init__(self, heartbeat_s: float = RESOLUTION_S) -> None:
+        self._resolution_s = max(RESOLUTION_S, heartbeat_s)
+        self.leaders: dict[str, LeaderWatch] = {}
+        self.ended: list[WorkingPeriod] = []
+        self.elections = 0
+        self.listeners: Mapping[str, Callable[[Event], None]] = {
+            events.START: self._on_start,
+            events.ROLE: self._on_role,
+            events.CONFIG: self._on_config,
+            events.WRITE: self._on_write,
+            events.COMMIT: self._on_commit,
+            events.SEND: self._on_send,
+            events.DELIVER: self._on_deliver,
+            events.REQUEST: self._on_request,
+            events.OUTCOME: self._on_outcome,
+            events.PAUSE: self._on_pause,
+            events.FAULT: self._on_fault,
+            **dict.fromkeys(STOPS, self._on_stop),
+        }
+        self._configs: dict[str, tuple[Collection[str], Collection[str]]] = {}
+        self._commits: dict[str, int] = {}
+        self._apply_s: dict[str, float] = {}
+
+    def __call__(self, event: Event) -> None:
+        if listener := self.listeners.get(event.kind):
+            listener(event)
+
+    def leadership(self, now: float) -> Leadership:
+        current = (watch.current(now) for watch in self.leaders.values())
+        return Leadership((*self.ended, *filter(None, current)), self.elections, self._resolution_s)
+
+    # The inputs that need more than one leader's watch
+
+    def role_changed(self, now: float, name: str, role: str, term: int, leader_id: str | None) -> None:
+        self.stopped(now, name)
+        if role == LEADER:
+            self.elections += 1
+            watch = self.leaders[name] = LeaderWatch(name, leader_id or name, term, self.ended.append)
+            watch.configured(*self._configs.get(name, ((), ())))
+
+    def configured(self, name: str, voters: Collection[str], outgoing: Collection[str]) -> None:
+        self._configs[name] = voters, outgoing
+        if watch := self.leaders.get(name):
+            watch.configured(voters, outgoing)
+
+    def committed(self, now: float, name: str, index: int) -> None:
+        if watch := self.leaders.get(name):
+            watch.committed(now, index)
+            # No event shows that a simulated server is busy, and it may have nothing outstanding in the meantime.
+            if self._apply_s.get(name, 0.0) * (index - self._commits.get(name, 0)) > RESOLUTION_S:
+                watch.stopped(Window(now, now))
+        self._commits[name] = index
+
+    def paused(self, now: float, name: str) -> None:
+        if watch := self.leaders.get(name):
+            watch.stopped(Window(now, now))
+
+    def stopped(self, now: float, name: str) -> None:
+        self.paused(now, name)
+        self.leaders.pop(name, None)
+
+    def fault_injected(self, words: Sequence[str]) -> None:
+        match tuple(words):
+            case "slow apply", name, apply_s:
+                self._apply_s[name] = float(apply_s)
+
+    # Listeners. A mutant's copy of the package has its own classes, so they compare the names of types.
+
+    def _on_start(self, event: Event) -> None:
+        self.stopped(event.time, event.node)
+        if (snapshot := event.subject.snapshot) is not None:  # A CONFIG event only follows if the log has a newer one.
+            self.configured(event.node, snapshot.config.voters, snapshot.config.outgoing)
+
+    def _on_role(self, event: Event) -> None:
+        self.role_changed(event.time, event.node, event.subject.role, event.subject.term, event.subject.leader)
+
+    def _on_config(self, event: Event) -> None:
+        self.configured(event.node, event.subject.config.voters, event.subject.config.outgoing)
+
+    def _on_write(self, event: Event) -> None:
+        if event.node in self.leaders and (write := event.subject).entries:
+            self.leaders[event.node].appended(event.time, write.first_index + len(write.entries) - 1)
+
+    def _on_commit(self, event: Event) -> None:
+        self.committed(event.time, event.node, event.subject.index)
+
+    def _on_send(self, event: Event) -> None:
+        if event.node in self.leaders and type(message := event.subject).__name__ == "Append":
+            self.leaders[event.node].sent_heartbeat(event.time, message.round)
+
+    def _on_deliver(self, event: Event) -> None:
+        if event.node in self.leaders and type(reply := event.subject).__name__ == "AppendReply":
+            watch = self.leaders[event.node]
+            if reply.ok and reply.term == watch.term:
+                watch.acknowledged(event.time, reply.src, reply.round, reply.index)
+
+    def _on_request(self, event: Event) -> None:
+        if event.node in self.leaders and type(event.subject[1]).__name__ == TRANSFER_REQUEST:
+            self.leaders[event.node].transfer_requested(event.time, event.subject[0])
+
+    def _on_outcome(self, event: Event) -> None:
+        if event.node in self.leaders:
+            self.leaders[event.node].request_ended(event.time, event.subject[0])
+
+    def _on_pause(self, event: Event) -> None:
+        self.paused(event.time, event.node)
+
+    def _on_stop(self, event: Event) -> None:
+        self.stopped(event.time, event.node)
+
+    def _on_fault(self, event: Event) -> None:
+        self.fault_injected(event.subject)

@@ -1,0 +1,47 @@
+"""Describe a run's figures in words."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from raftsim.base.phrases import plain_duration
+from raftsim.trace.timeline.figures import Figures, Outage
+
+MIN_STALL_S: Final = 0.01  # shortest wait to report, since anything shorter is normal write latency
+_MIN_ERROR_S: Final = 0.0005  # smallest error to report for one outage
+
+DurationText = Callable[[float], str]
+
+
+def summary(figures: Figures, duration_text: DurationText = plain_duration) -> str:
+    """Say in one sentence how long the cluster had no leader, and how long writes stalled."""
+    text = _leadership(figures, duration_text)
+    stall = figures.write_stall
+    if stall and stall.lasted_s >= MIN_STALL_S:
+        suffix = "" if stall.served_again else ", until the end of the run"
+        text += f"; writes stalled for {duration_text(stall.lasted_s)}{suffix}"
+    return f"{text}."
+
+
+def precision_text(figures: Figures, duration_text: DurationText = plain_duration) -> str:
+    """Say how precise the figures are, or return "" if there are none."""
+    return "" if figures.precision_s is None else f"Measured to within {duration_text(figures.precision_s)}."
+
+
+def outage_text(outage: Outage, duration_text: DurationText = plain_duration) -> str:
+    """Describe an outage, except for its start, as in `16 ms after crash n1, until n2 could commit`."""
+    error = f" (+/- {duration_text(outage.precision_s)})" if outage.precision_s >= _MIN_ERROR_S else ""
+    cause = f" after {outage.fault}" if outage.fault else ""
+    end = f"until {outage.next_leader} could commit" if outage.ended else "until the end of the run"
+    return f"{duration_text(outage.length_s)}{error}{cause}, {end}"
+
+
+def _leadership(figures: Figures, duration_text: DurationText) -> str:
+    if figures.elections is None:
+        return "No leader was observed"
+    if figures.outages is None or figures.no_leader_s is None:
+        return "No leader ever committed an entry" if figures.elections else "No leader was ever elected"
+    if not figures.outages:
+        return "There was always a leader after the first election"
+    return f"No leader for {duration_text(figures.no_leader_s)}{' in total' if len(figures.outages) > 1 else ''}"

@@ -1,0 +1,169 @@
+"""Find the periods in which one server was a leader that could commit, from what that server itself saw.
+
+A leader proves that it can commit by committing. With nothing to commit, it's enough that a quorum with an up-to-date
+log acknowledges a heartbeat. A period ends when the leader steps down or stops running, or when it waits too long for
+the next proof. No rule depends on the kind of fault, and simulated servers, live servers, and traces share this code.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
+from math import inf
+from typing import Final
+
+RESOLUTION_S: Final = 0.1  # A shorter wait for a proof is ordinary latency.
+_SLOWDOWN: Final = 2.0  # On a slow network or disk, so is a wait of up to this many times the recent latency.
+_LATENCIES: Final = 3  # With the median of three, a single stall doesn't count as the usual latency.
+_PENDING_ROUNDS: Final = 4096
+
+
+@dataclass(frozen=True, slots=True)
+class Window:
+    """The bounds on a time that's only known approximately."""
+
+    earliest_s: float
+    latest_s: float
+
+
+@dataclass(frozen=True, slots=True)
+class WorkingPeriod:
+    """A period in which `leader` could commit. If `is_open`, it hadn't ended when it was last observed, at `end`.
+
+    `longest_wait_s` is the longest wait for a proof that was accepted as slowness.
+    """
+
+    leader: str
+    start: Window
+    end: Window
+    is_open: bool = False
+    longest_wait_s: float = 0.0
+
+
+class LeaderWatch:
+    """Follows one server through one term as the leader. `on_end` receives each period when it ends."""
+
+    def __init__(self, name: str, id: str, term: int, on_end: Callable[[WorkingPeriod], None]) -> None:
+        self.term = term
+        self._name = name
+        self._id = id
+        self._on_end = on_end
+        self._quorums: list[Collection[str]] = []
+        self._commit = 0
+        self._start: Window | None = None
+        self._proven_s = 0.0
+        self._waiting_since_s = inf  # since when the leader has been waiting for its next proof
+        self._longest_wait_s = 0.0
+        self._entries: deque[tuple[int, float]] = deque()  # each uncommitted write's last index and time
+        self._rounds: deque[tuple[int, float]] = deque(maxlen=_PENDING_ROUNDS)  # unconfirmed, with their start times
+        self._last_round = -1
+        self._acknowledged: dict[str, int] = {}  # each follower's latest round
+        self._transfers: set[int] = set()  # pending requests, during which the leader accepts no writes
+        self._commit_latencies_s: deque[float] = deque(maxlen=_LATENCIES)
+        self._round_latencies_s: deque[float] = deque(maxlen=_LATENCIES)
+
+    def configured(self, voters: Collection[str], outgoing: Collection[str]) -> None:
+        self._quorums = [half for half in (voters, outgoing) if half]
+
+    def appended(self, now: float, last_index: int) -> None:
+        if self._last_round < 0 and self._waiting_since_s == inf:
+            self._proven_s = now  # There are no heartbeats, so the last proof may be arbitrarily old.
+        self._entries.append((last_index, now))
+        self._wait(now)
+
+    def committed(self, now: float, index: int) -> None:
+        self._commit = index
+        self._rounds.clear()
+        appended_s = None
+        while self._entries and self._entries[0][0] <= index:
+            appended_s = self._entries.popleft()[1]
+        self._prove(now, now)
+        if appended_s is not None:
+            self._commit_latencies_s.append(now - appended_s)
+
+    def sent_heartbeat(self, now: float, round: int) -> None:
+        if round > self._last_round:
+            self._last_round = self._acknowledged[self._id] = round
+            self._rounds.append((round, now))
+            self._wait(now)
+            self._confirm_rounds(now)  # A sole voter needs no replies.
+
+    def acknowledged(self, now: float, follower: str, round: int, match_index: int) -> None:
+        if self._rounds and round >= self._rounds[0][0] and match_index >= self._commit:
+            self._acknowledged[follower] = round
+            self._confirm_rounds(now)
+
+    def transfer_requested(self, now: float, number: int) -> None:
+        if self._waiting_since_s == inf:
+            self._proven_s = now
+        self._transfers.add(number)
+        self._wait(now)
+
+    def request_ended(self, now: float, number: int) -> None:
+        if number in self._transfers:
+            self._transfers.remove(number)
+            if self._commit and not (self._entries or self._rounds or self._transfers):
+                self._prove(now, now)
+
+    def stopped(self, when: Window) -> None:
+        """Record that the server stepped down, exited, or stopped running for a while."""
+        if self._start is not None:
+            end, _ = self._end(when)
+            self._on_end(WorkingPeriod(self._name, self._start, end, longest_wait_s=self._longest_wait_s))
+            self._start = None
+
+    def current(self, now: float) -> WorkingPeriod | None:
+        """Return the period that `on_end` hasn't received yet, if there is one."""
+        if self._start is None:
+            return None
+        end, is_overdue = self._end(Window(now, now))
+        return WorkingPeriod(self._name, self._start, end, not is_overdue, self._longest_wait_s)
+
+    def _wait(self, now: float) -> None:
+        if now < self._waiting_since_s:
+            self._waiting_since_s = now
+
+    def _confirm_rounds(self, now: float) -> None:
+        previous_s = sent_s = None
+        while self._rounds and self._has_quorum(self._rounds[0][0]):
+            previous_s, sent_s = sent_s, self._rounds.popleft()[1]
+        if sent_s is None:
+            return
+        if self._commit and not (self._entries or self._transfers):
+            # If the previous round was lost, the leader may have recovered at any time since then.
+            self._prove(now if previous_s is None else previous_s, now)
+        self._round_latencies_s.append(now - sent_s)
+
+    def _has_quorum(self, round: int) -> bool:
+        for voters in self._quorums:
+            if 2 * len([id for id in voters if self._acknowledged.get(id, -1) >= round]) <= len(voters):
+                return False
+        return True
+
+    def _prove(self, earliest_s: float, now: float) -> None:
+        wait_s = now - self._waiting_since_s
+        if wait_s > RESOLUTION_S:
+            if self._is_overdue(wait_s):
+                self.stopped(Window(now, now))
+            elif self._start is not None:
+                self._longest_wait_s = max(self._longest_wait_s, wait_s)
+        if self._start is None:
+            self._start = Window(earliest_s, now)
+            self._longest_wait_s = 0.0
+        self._proven_s = now
+        self._waiting_since_s = now if self._entries or self._rounds or self._transfers else inf
+
+    def _end(self, when: Window) -> tuple[Window, bool]:
+        """Return when the period ends if the server stops at `when`, and whether it had already waited too long."""
+        if self._is_overdue(when.earliest_s - self._waiting_since_s):
+            return Window(self._proven_s, self._waiting_since_s), True
+        return Window(min(self._waiting_since_s, when.earliest_s), when.latest_s), False
+
+    def _is_overdue(self, wait_s: float) -> bool:
+        usual_s = max(_median(self._commit_latencies_s), _median(self._round_latencies_s))
+        return wait_s > max(RESOLUTION_S, _SLOWDOWN * usual_s)
+
+
+def _median(latencies_s: Collection[float]) -> float:
+    return sorted(latencies_s)[(len(latencies_s) - 1) // 2] if latencies_s else 0.0

@@ -1,0 +1,116 @@
+"""Compute a run's figures from the periods in which its leaders could commit, its faults, and its writes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from raftsim.trace.client_history import OK
+from raftsim.trace.timeline.figures import Figures, InjectedFault, Outage
+from raftsim.trace.timeline.leader_watch import RESOLUTION_S, Window, WorkingPeriod
+from raftsim.trace.timeline.write_stalls import TimedRequest, longest_stall
+
+
+@dataclass(frozen=True, slots=True)
+class Leadership:
+    """What the leaders proved. An outage of up to `resolution_s` can fall between two proofs."""
+
+    periods: Sequence[WorkingPeriod]
+    elections: int
+    resolution_s: float = RESOLUTION_S
+
+
+@dataclass(frozen=True, slots=True)
+class Intervention:
+    """A fault, or a repair if `fault` is None. On live servers, either one takes some time."""
+
+    when: Window
+    fault: InjectedFault | None = None
+
+
+def measure(
+    leadership: Leadership | None,
+    interventions: Sequence[Intervention],
+    writes: Sequence[TimedRequest],
+    end_s: float,
+) -> Figures:
+    """Return the figures from time 0 to `end_s`. `leadership` is None if the servers couldn't be observed.
+
+    `interventions` must be in time order.
+    """
+    unmeasured = Figures(end_s, acknowledged_writes=sum(write.ended == OK for write in writes))
+    if leadership is None:
+        return unmeasured
+    periods = sorted(
+        (period for period in leadership.periods if period.start.latest_s <= end_s and period.end.latest_s >= 0),
+        key=lambda period: period.start.latest_s,
+    )
+    if not periods:
+        return replace(unmeasured, elections=leadership.elections)
+    first_leader_s = max(0.0, periods[0].start.latest_s)
+    outages = tuple(_outages(periods, interventions, end_s))
+    errors_s = [outage.precision_s for outage in outages] + [period.longest_wait_s for period in periods]
+    return replace(
+        unmeasured,
+        first_leader_s=first_leader_s,
+        outages=outages,
+        precision_s=max(leadership.resolution_s, *errors_s),
+        write_stall=longest_stall(writes, first_leader_s, end_s, [(gap.start_s, gap.end_s) for gap in outages]),
+        elections=leadership.elections,
+    )
+
+
+def _outages(periods: Sequence[WorkingPeriod], interventions: Sequence[Intervention], end_s: float) -> Iterator[Outage]:
+    """Yield the gaps between the periods, which can overlap because an old leader learns late of a new one."""
+    faults = [each for each in interventions if each.fault is not None]
+    repairs = [each for each in interventions if each.fault is None]
+    last = periods[0]
+    for period in periods[1:]:
+        if last.is_open:
+            return
+        if period.start.latest_s > last.end.earliest_s:
+            yield _outage(last, _narrowed(period.start, repairs), period.leader, faults)
+        if period.is_open or period.end.earliest_s >= last.end.earliest_s:
+            last = period
+    if not last.is_open and last.end.earliest_s <= end_s:
+        yield _outage(last, Window(end_s, end_s), None, faults)
+
+
+def _outage(before: WorkingPeriod, end: Window, next_leader: str | None, faults: Sequence[Intervention]) -> Outage:
+    unproven = Window(before.end.earliest_s, min(before.end.latest_s, end.latest_s))
+    start = _narrowed(unproven, faults)
+    start_s = _middle(start)
+    end_s = max(start_s, _middle(end))
+    precision_s = (start.latest_s - start_s) + (end.latest_s - _middle(end))
+    return Outage(
+        start_s,
+        end_s - start_s,
+        precision_s,
+        _fault_before(unproven, before.leader, faults),
+        before.leader,
+        next_leader,
+    )
+
+
+def _narrowed(window: Window, causes: Sequence[Intervention]) -> Window:
+    """Narrow the time of a change to that of its possible causes, if any of them happened in the window."""
+    inside = [cause.when for cause in causes if _overlaps(cause.when, window)]
+    if not inside:
+        return window
+    latest_s = max(when.latest_s for when in inside)
+    return Window(max(window.earliest_s, inside[0].earliest_s), min(window.latest_s, latest_s))
+
+
+def _fault_before(start: Window, leader: str, faults: Sequence[Intervention]) -> InjectedFault | None:
+    """Return the last fault before an outage. If several coincide with its start, prefer one on the leader."""
+    earlier = [each for each in faults if each.when.earliest_s <= start.latest_s]
+    on_leader = [each for each in earlier if each.fault and each.fault.server == leader and _overlaps(each.when, start)]
+    return (on_leader or earlier)[-1].fault if earlier else None
+
+
+def _overlaps(first: Window, second: Window) -> bool:
+    return first.earliest_s <= second.latest_s and second.earliest_s <= first.latest_s
+
+
+def _middle(window: Window) -> float:
+    return (window.earliest_s + window.latest_s) / 2
