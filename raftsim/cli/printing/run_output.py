@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from raftsim.base.phrases import counted
 from raftsim.base.quoting import escaped
 from raftsim.base.tiers import AGENT
 from raftsim.cli.printing.results import label_style, result_line, suggestion
@@ -16,9 +17,12 @@ from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import Report
 from raftsim.scenario.titles import title
 from raftsim.scenario.verdicts import LABELS, WORST_FIRST
+from raftsim.trace.timeline.figures import Outage
+from raftsim.trace.timeline.figures_text import outage_text, precision_text
 
 SKIP: Final = "SKIP"
 _TIME_MARGIN: Final = " " * 12
+_LISTED_OUTAGES: Final = 20
 _BRIEF_MARGIN: Final = 9
 
 
@@ -61,8 +65,20 @@ def _details(report: Report) -> list[str]:
 
 
 def ending(report: Report, replay: str) -> list[str]:
-    """Return a one-sentence summary of the run, followed by the verdict lines."""
-    return [*filter(None, [wrapped(report.story)]), *verdict_lines(report, replay)]
+    """Return the run's outages and a one-sentence summary, followed by the verdict lines."""
+    if not report.story:
+        return verdict_lines(report, replay)
+    precision = precision_text(report.figures) if report.virtual_s is None else ""
+    story = wrapped(f"{report.story} {precision}".rstrip())
+    return [*_outage_lines(report.figures.outages or ()), story, *verdict_lines(report, replay)]
+
+
+def _outage_lines(outages: Sequence[Outage]) -> list[str]:
+    longest = sorted(outages, key=lambda outage: -outage.length_s)[:_LISTED_OUTAGES]
+    lines = [f"Outage at {each.start_s:.3f}s: {outage_text(each)}." for each in outages if each in longest]
+    if omitted := len(outages) - len(longest):
+        lines.append(f"To see {counted(omitted, 'shorter outage')}, add -json.")
+    return list(map(wrapped, lines))
 
 
 def brief_verdict_lines(report: Report, replay: str) -> list[str]:

@@ -14,7 +14,7 @@ from typing import Any, Final
 from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.local_node import write_atomically
+from raftsim.local_cluster.local_node import ClusterNode, write_atomically
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 from raftsim.server.faults.fault_json import plain_model
 from raftsim.server.faults.link_model import Link, NetworkModel
@@ -98,12 +98,8 @@ class LiveFaultState:
 
     def write(self, name: str) -> None:
         """Write the faults to the file that the server reads on startup."""
-        node = self._cluster.nodes[name]
-        log = {"leadership_log": str(node.leadership_path.absolute())} if self.records_leadership else {}
-        node.faults_path.parent.mkdir(parents=True, exist_ok=True)
-        write_atomically(
-            node.faults_path, json.dumps({"settings": self._settings, **log, **self.desired[name].plain()})
-        )
+        document = {"settings": self._settings, **self.desired[name].plain()}
+        write_fault_file(self._cluster.nodes[name], document, records_leadership=self.records_leadership)
 
     # Process lifecycle
 
@@ -146,6 +142,13 @@ class LiveFaultState:
     def _refresh_server(self, name: str) -> None:
         if self.counts_effects and self._cluster.nodes[name].state() == RUNNING:
             self.send(name, {})
+
+
+def write_fault_file(node: ClusterNode, document: Mapping[str, Any], *, records_leadership: bool) -> None:
+    """Write the file that a server reads on startup."""
+    log = {"leadership_log": str(node.leadership_path.absolute())} if records_leadership else {}
+    node.faults_path.parent.mkdir(parents=True, exist_ok=True)
+    write_atomically(node.faults_path, json.dumps({**document, **log}))
 
 
 def _counts(name: str, report: Mapping[str, Any]) -> Counts:

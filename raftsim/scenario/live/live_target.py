@@ -128,16 +128,18 @@ class LiveTarget:
         return self.meter.now()
 
     def statuses(self) -> Mapping[str, ServerStatus | None]:
-        if time.monotonic() - self._polled > self._poll_s:  # any status may have changed during a long call
+        started = time.monotonic()
+        is_stale = started - self._polled > self._poll_s  # any status may have changed during a long call
+        if is_stale:
             self._poll()
-        return self._latest_statuses()
-
-    def _latest_statuses(self) -> Mapping[str, ServerStatus | None]:
         statuses = {name: self._statuses.get(name) for name in self.names}
         if not self._cluster.plan.spec.program:
             return statuses
         cuts = {link for desired in self.faults.fault_state.desired.values() for link in desired.cuts}
-        return _with_followers(statuses, cuts)
+        statuses = _with_followers(statuses, cuts)
+        if is_stale:
+            self.meter.polled.note(Window(started - self.meter.started, self.now()), statuses)
+        return statuses
 
     def discard_statuses(self) -> None:
         self._polled = -inf
@@ -221,18 +223,12 @@ class LiveTarget:
         """
         for _ in range(2):
             before = _ready_leaders(self._statuses)
-            started = time.monotonic()
             self._read_statuses()
-            self._measure(started)
             if _ready_leaders(self._statuses) <= before:
                 break
         if any(not hold.over for hold in self.faults.holds):
             self.faults.fault_state.refresh()
         self._polled = time.monotonic()
-
-    def _measure(self, poll_started: float) -> None:
-        if self._cluster.plan.spec.program:  # raftsim's own servers record their leadership
-            self.meter.polled.note(Window(poll_started - self.meter.started, self.now()), self._latest_statuses())
 
     def _read_statuses(self) -> None:
         """Update every server's status, except for a server that a `slow` fault keeps busy.

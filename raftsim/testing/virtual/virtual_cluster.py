@@ -31,6 +31,7 @@ from raftsim.testing.controller import Controller
 from raftsim.testing.fault_methods import FaultMethods, noted
 from raftsim.testing.virtual.server_ports import HTTP_PORT
 from raftsim.testing.virtual.virtual_target import SCENARIO, VirtualTarget
+from raftsim.trace.timeline.figures import Figures
 from raftsim.virtual.isolation import note_leak
 from raftsim.virtual.repairs import repaired_faults
 from raftsim.virtual.schedule import Schedule
@@ -150,6 +151,10 @@ class VirtualCluster(FaultMethods):
     def commit_index(self) -> int:
         """Return the highest commit index of the servers that respond."""
         return self._controller.commit_index()
+
+    def figures(self) -> Figures:
+        """Return the outages since the test started, and the longest stall of the fixture's own writes."""
+        return self._target.meter.figures()
 
     async def call(self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs) -> CallOutcome[R]:
         """Call a command or query of a `Replicated` class, as in `call(Bank.balance, "alice")`."""

@@ -40,10 +40,12 @@ class Outage:
 
     @property
     def ended(self) -> bool:
+        """Whether a leader could commit again before the end of the run."""
         return self.next_leader is not None
 
     @property
     def end_s(self) -> float:
+        """When the outage or the run ended."""
         return self.start_s + self.length_s
 
 
@@ -71,7 +73,7 @@ class Figures:
     @property
     def write_stall_s(self) -> float | None:
         """The length of the longest write stall."""
-        return None if self.write_stall is None else self.write_stall.lasted_s
+        return None if self.write_stall is None else self.write_stall.length_s
 
     def plain(self) -> dict[str, Any]:
         """Return the figures as JSON data. The keys are public."""
@@ -102,7 +104,7 @@ def _plain_outage(outage: Outage) -> dict[str, Any]:
 
 
 def _plain_stall(stall: WriteStall) -> dict[str, Any]:
-    return {"start_s": _rounded(stall.since_s), "length_s": _rounded(stall.lasted_s), "ended": stall.served_again}
+    return {"start_s": _rounded(stall.start_s), "length_s": _rounded(stall.length_s), "ended": stall.ended}
 
 
 def _rounded(seconds: float | None) -> float | None:

@@ -25,8 +25,10 @@ def summary(figures: Figures, duration_text: DurationText = plain_duration) -> s
 
 
 def precision_text(figures: Figures, duration_text: DurationText = plain_duration) -> str:
-    """Say how precise the figures are, or return "" if there are none."""
-    return "" if figures.precision_s is None else f"Measured to within {duration_text(figures.precision_s)}."
+    """Say what the figures could have missed, or return "" if there are none."""
+    if figures.precision_s is None:
+        return ""
+    return f"An outage under {duration_text(figures.precision_s)} can go unnoticed."
 
 
 def outage_text(outage: Outage, duration_text: DurationText = plain_duration) -> str:

@@ -30,6 +30,20 @@ class WriteStall:
     lasted_s: float
     served_again: bool
 
+    # The names that `Figures` and `Outage` use. The fields are keys in `report.json`.
+
+    @property
+    def start_s(self) -> float:
+        return self.since_s
+
+    @property
+    def length_s(self) -> float:
+        return self.lasted_s
+
+    @property
+    def ended(self) -> bool:
+        return self.served_again
+
 
 def longest_stall(
     writes: Sequence[TimedRequest], start_s: float, end_s: float, outages: Sequence[tuple[float, float]]

@@ -33,7 +33,7 @@ OUTAGES = {  # the arguments of each run, and words that its output must have
         # Either way, a short-lived leader can split the time without a leader into several periods.
         "outages/k8s-new-addresses -set=needs=[]": (
             r"run 20 s\n((?!.*LEADER).*\n)*.*operator put .* = n1 .*\n(.*\n)*"
-            r"No leader for (at most )?[2-9]\d(\.\d)? s( in total)?\.\n(PASS|FAIL .*until \{leader: one\} timed out)"
+            r"No leader for [2-9]\d(\.\d)? s\b.*\n(PASS|FAIL .*until \{leader: one\} timed out)"
         ),
         "outages/k8s-new-addresses -set=cluster.retry_join=true": "PASS",
         "outage-recovery": "PASS",

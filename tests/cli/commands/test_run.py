@@ -56,6 +56,7 @@ def test_json_output(capsys: pytest.CaptureFixture[str]) -> None:
         "line": 0,
         "seed": 42,
         "story": one["story"],
+        "figures": one["figures"],
         "faults": one["faults"],
         "checked": one["checked"],
         "digest": one["digest"],
