@@ -22,7 +22,7 @@ from raftsim.server.membership_planner import AUTOPILOT_RULES, PlannedChange, Po
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.ports import Clock, Observer
 from raftsim.server.requests import OK, ChangeMembership, Outcome, SubmitIf, rollback_of
-from raftsim.server.server_health import failure_tolerance
+from raftsim.server.server_health import describe_trouble, failure_tolerance
 from raftsim.server.status_types import AutopilotStatus, ServerHealthStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
 
@@ -127,7 +127,7 @@ class Autopilot:
             return None
         now = self._clock.now()
         records = list(self._records.current(now).values()) if raft.ready else []
-        healthy = [record.id for record in records if not record.trouble]
+        healthy = [record.id for record in records if record.is_healthy]
         voters = sorted((record for record in records if record.id in raft.config.voters), key=self._trust_rank)
         planned = self._planned if self._term == raft.term else []
         configs = [config for _, config in raft.configs]
@@ -146,7 +146,7 @@ class Autopilot:
 
     def _trust_rank(self, record: MemberRecord) -> tuple[bool, bool, int, str]:
         """Return a sort key: the leader first, then healthy servers, then those that have been stable the longest."""
-        return record.id != self._raft.id, bool(record.trouble), record.stable_since_ns, record.id
+        return record.id != self._raft.id, not record.is_healthy, record.stable_since_ns, record.id
 
     def _server_status(self, record: MemberRecord) -> ServerHealthStatus:
         raft = self._raft
@@ -157,8 +157,8 @@ class Autopilot:
             "leader": record.id == raft.id,
             "voter": record.id in raft.config.voters,
             "alive": not record.is_dead,
-            "healthy": not record.trouble,
-            "trouble": record.trouble,
+            "healthy": record.is_healthy,
+            "trouble": describe_trouble(record.trouble),
             "last_contact_s": record.contact_s,
             "last_term": raft.log.term_at(record.last_index) or 0,
             "last_index": record.last_index,

@@ -1,9 +1,9 @@
 """The leader's record of each member, on which health reports and membership decisions are based.
 
-A record answers two questions. Neither affects how Raft counts votes.
+A record answers three questions. None of them affects how Raft counts votes.
 
-- Does the member keep up with the log (`Progress.lag_s`)? That decides its health, and whether a change may depend on
-  its vote.
+- Does the member keep up with the log (`Progress.lag_s`)? That decides whether a change may depend on its vote.
+- Is it healthy (server_health.py)? Autopilot reports that, and waits for it before a promotion.
 - Can no member reach it (reachability.py)? Only that permits an automatic removal.
 """
 
@@ -18,7 +18,7 @@ from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
 from raftsim.server.reachability import Reachability
-from raftsim.server.server_health import trouble
+from raftsim.server.server_health import UNREACHED, Trouble, trouble
 
 
 @dataclass(slots=True)
@@ -36,7 +36,8 @@ class MemberRecord:
     lost_disk_s: float | None = None  # how long it has been known that this disk doesn't hold the member's vote
     contact_s: float = 0.0
     last_index: int = 0
-    trouble: str = ""  # why the member is unhealthy, in a clause that refers to it as "it"
+
+    trouble: Trouble | None = None
     stable_s: float = 0.0  # how long the member has been healthy, or unhealthy
     stable_since_ns: int = 0
 
@@ -45,6 +46,10 @@ class MemberRecord:
     is_unreachable: bool = False
     is_dead: bool = False  # no member has reached it within `dead_after_s`
     join_id: str = ""
+
+    @property
+    def is_healthy(self) -> bool:
+        return self.trouble is None
 
     @property
     def can_vote(self) -> bool:
@@ -134,11 +139,11 @@ class MemberRecords:
 
     def _add_health(self, record: MemberRecord, now: float) -> None:
         if record.is_dead:
-            record.trouble = f"it hasn't responded for {record.unreached_s:.1f} s"
+            record.trouble = Trouble(UNREACHED, record.unreached_s, self._dead_after_s)
         else:
             record.trouble = trouble(self._raft, record.id, self._machine.config, now)
         sample = self._samples.get((record.id, record.incarnation))
-        if sample is None or self._sampled_term != self._raft.term or bool(sample.trouble) != bool(record.trouble):
+        if sample is None or self._sampled_term != self._raft.term or sample.is_healthy != record.is_healthy:
             record.stable_since_ns = self._clock.wall_ns()
         else:
             record.stable_s = sample.stable_s + (now - self._sampled_at)

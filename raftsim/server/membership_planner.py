@@ -22,6 +22,7 @@ from raftsim.raft.config import Change, Config, Removal
 from raftsim.raft.roles import LEARNER, MOVE, REMOVE, VOTER
 from raftsim.server.member_records import MemberRecord
 from raftsim.server.requests import Join
+from raftsim.server.server_health import describe_trouble
 
 # The rules. The log stores a rule's name as the cause of a removal.
 MOVED: Final = "moved"
@@ -115,7 +116,8 @@ def _changes_for(record: MemberRecord, config: Config, records: Records, policy:
     if record.is_leaving and record.is_unreachable:
         yield PlannedChange(id, REMOVE, "it has left", "", LEFT)
     if record.is_dead:
-        yield PlannedChange(id, REMOVE, record.trouble, _removal_blocker(id, config, records, policy.autopilot), DEAD)
+        reason = describe_trouble(record.trouble)
+        yield PlannedChange(id, REMOVE, reason, _removal_blocker(id, config, records, policy.autopilot), DEAD)
     elif id in config.returning:
         if record.has_caught_up:
             yield PlannedChange(id, VOTER, "it has caught up", "", CAUGHT_UP)
@@ -132,8 +134,8 @@ def _may_promote(record: MemberRecord, policy: Policy) -> bool:
 
 def _promotion_blocker(record: MemberRecord, autopilot: AutopilotConfig) -> str:
     required_s = autopilot.server_stabilization_time_ns / 1e9
-    if record.trouble:
-        return record.trouble
+    if not record.is_healthy:
+        return describe_trouble(record.trouble)
     if record.stable_s < required_s:
         return f"it has been healthy for {record.stable_s:.1f} s, but ServerStabilizationTime is {required_s:g} s"
     return ""
@@ -155,7 +157,7 @@ def _quorum_at_risk(voters: list[MemberRecord]) -> str:
     tolerated = (len(voters) - 1) // 2
     remaining = len(voters) - 1
     dead = sum(1 for voter in voters if voter.is_dead)
-    healthy = sum(1 for voter in voters if not voter.trouble)
+    healthy = sum(1 for voter in voters if voter.is_healthy)
     if dead > tolerated:
         return f"{dead}/{len(voters)} voters are dead, but at most {tolerated} can be removed"
     if healthy <= remaining // 2:

@@ -21,13 +21,14 @@ from raftsim.server.membership_planner import Policy, plan_changes, plan_join
 from raftsim.server.requests import (
     Join,
 )
+from raftsim.server.server_health import DATA_LOST, NO_FIRST_REPLY, SILENT, SLOW, UNREACHED, Trouble
 
 STABLE_S = AutopilotConfig().server_stabilization_time_ns / 1e9
 NON_VOTERS = ("n", "x")
 
 
 def server(id: str, *, dead: bool = False, sick: bool = False, since: float = 0.0) -> MemberRecord:
-    why = "it is dead" if dead else "it is sick" if sick else ""
+    why = Trouble(UNREACHED, 60.0) if dead else Trouble(NO_FIRST_REPLY) if sick else None
     return MemberRecord(id, is_dead=dead, keeps_up=not dead, trouble=why, stable_s=STABLE_S - since)
 
 
@@ -109,7 +110,7 @@ def test_servers_are_promoted_only_after_the_stabilization_time() -> None:
     late = "it has been healthy for 4.0 s, but ServerStabilizationTime is 10 s"
     assert planned(A, server("n", since=6.0)) == [f"promote n: {late}"]
     assert planned(A, server("n", since=6.0), server_stabilization_time_ns=4 * 10**9) == ["promote n"]
-    assert planned(A, server("n", sick=True)) == ["promote n: it is sick"]
+    assert planned(A, server("n", sick=True)) == ["promote n: it hasn't responded to this leader yet"]
 
 
 def test_wiped_voter_needs_to_catch_up_but_not_to_stabilize() -> None:
@@ -130,11 +131,11 @@ CONDITIONS = [
     {"stable_s": 1.0},
     {"moved_to": "elsewhere"},
     {"is_leaving": True},
-    {"trouble": "slow"},
-    {"trouble": "wiped", "lost_disk_s": 0.5},
-    {"trouble": "wiped", "lost_disk_s": 2.0},
+    {"trouble": Trouble(SILENT)},
+    {"trouble": Trouble(DATA_LOST), "lost_disk_s": 0.5},
+    {"trouble": Trouble(DATA_LOST), "lost_disk_s": 2.0},
     *(
-        {"trouble": "behind", "keeps_up": False, "has_caught_up": False, "is_leaving": is_leaving, **reach}
+        {"trouble": Trouble(SLOW), "keeps_up": False, "has_caught_up": False, "is_leaving": is_leaving, **reach}
         for is_leaving in (False, True)
         for reach in ({}, {"is_unreachable": True}, {"is_unreachable": True, "is_dead": True})
     ),

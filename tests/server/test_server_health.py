@@ -17,12 +17,12 @@ from raftsim.server import server_health
 from raftsim.server.requests import (
     Command,
 )
-from raftsim.server.server_health import failure_tolerance
+from raftsim.server.server_health import describe_trouble, failure_tolerance
 from tests.server.harness import Station, leader_of_three, run_with
 
 
 def trouble(station: Station, id: str, **fields: Any) -> str:
-    return server_health.trouble(station.node.raft, id, AutopilotConfig(**fields), station.now())
+    return describe_trouble(server_health.trouble(station.node.raft, id, AutopilotConfig(**fields), station.now()))
 
 
 def test_responsive_up_to_date_follower_is_healthy() -> None:
@@ -67,7 +67,7 @@ def test_threshold_can_exceed_the_election_timeout(silence_s, healthy):
     raft = leader_of_three().node.raft
     raft.progress["b"].contact = 100.0
     config = AutopilotConfig(last_contact_threshold_ns=2 * 10**9)
-    assert (server_health.trouble(raft, "b", config, 100.0 + silence_s) == "") == healthy
+    assert (server_health.trouble(raft, "b", config, 100.0 + silence_s) is None) == healthy
 
 
 def test_follower_that_responds_without_storing_entries_is_unhealthy():
@@ -107,10 +107,10 @@ def test_wiped_voter_is_unhealthy_even_with_the_whole_log():
 def test_dead_servers_are_distinguished_from_silent_ones():
     station = leader_of_three(dead_after_s=5, first_autopilot=AutopilotConfig(last_contact_threshold_ns=1 << 60))
     run_with(station, "b", 4.8)
-    assert (record_of(station, "c").is_dead, record_of(station, "c").trouble) == (False, "")
+    assert (record_of(station, "c").is_dead, record_of(station, "c").trouble) == (False, None)
     run_with(station, "b", 0.3)
     assert [record_of(station, id).is_dead for id in "abc"] == [False, False, True]
-    assert "hasn't responded for 5." in record_of(station, "c").trouble
+    assert "hasn't responded for 5." in describe_trouble(record_of(station, "c").trouble)
 
 
 def test_late_replies_keep_a_server_alive():
