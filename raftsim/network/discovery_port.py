@@ -172,19 +172,22 @@ class DiscoveryPort:
             self._discovery.resolved(address, addresses)
         return addresses
 
-    async def query(self, address: str) -> str:
-        """Query a server on behalf of an operator.
+    async def query(self, address: str, *, indirect: bool = False) -> str:
+        """Query a server. `indirect` is as in `DiscoveryRequest`.
 
         Returns the reason that the two servers can't be in the same cluster, or "" if they can. Raises the same
         exceptions as `request_discovery`.
         """
-        request = DiscoveryRequest(self._discovery.view)
+        request = DiscoveryRequest(self._discovery.view, indirect=indirect)
         try:
             response = await request_discovery(address, request, self._tls, self._key, self._dialer)
         except NoResponse:
             # A server drops its pending queries when it finishes discovery, so one drop isn't a rejection.
             response = await request_discovery(address, request, self._tls, self._key, self._dialer)
-        self._record_view(response.view, address)
+        if response.is_stranger:
+            self._update(partial(self._discovery.not_invited, response.view, address))
+        else:
+            self._record_view(response.view, address, indirect=indirect)
         return self._discovery.ineligible_reason_for(response.view.info.name)
 
     async def _try_query(self, address: str) -> str:
@@ -192,7 +195,7 @@ class DiscoveryPort:
         try:
             await self._dialer.prepare(address)
             async with asyncio.timeout(_REQUEST_TIMEOUT_S):  # a paused server must not hold up the decision
-                await self.query(address)
+                await self.query(address, indirect=self._discovery.needs_invitation(address))
         except (ProtocolViolation, TlsError) as error:  # the operator needs to fix the address or a configuration
             # A warning for every retry would use up the rate limit, and hide the other warnings.
             if self._discovery.rejections.get(address) != str(error):
@@ -205,10 +208,10 @@ class DiscoveryPort:
         self._discovery.rejections.pop(address, None)
         return ""
 
-    def _record_view(self, view: DiscoveryView, queried_address: str) -> None:
+    def _record_view(self, view: DiscoveryView, queried_address: str, *, indirect: bool) -> None:
         if self._regions is not None:
             self._regions.merge(view.regional, time.monotonic())
-        self._update(partial(self._discovery.receive_view, view, queried_address))
+        self._update(partial(self._discovery.receive_view, view, queried_address, indirect=indirect))
 
     def _update(self, change: Callable[[], None]) -> None:
         """Apply a change to the discovery state, and start the next round early if the other servers need to know."""
@@ -264,13 +267,21 @@ class DiscoveryPort:
             if exchange.challenge:
                 writer.write(exchange.challenge)
                 exchange.check(await frames.expect())
-            met = self._discovery.view.met
-            self._record_view(request.view, "")
-            # The sender may be on the join list under another address, such as its gossip port.
-            self._retry_early |= self._discovery.view.met != met
+            self._record_request(request)
             writer.write(exchange.with_proof(encode_discovery(Answer(self._discovery.view))))
             return
         require_certificate(writer.transport, self._tls, writer.write)
-        address = read_hello(payload).info.address
+        self._record_dial(read_hello(payload).info.address)
+
+    def _record_request(self, request: DiscoveryRequest) -> None:
+        if request.indirect and request.view.cluster_id:
+            self._record_dial(request.view.info.address)
+            return
+        met = self._discovery.view.met
+        self._record_view(request.view, "", indirect=request.indirect)
+        # The sender may be on the join list under another address, such as its gossip port.
+        self._retry_early |= self._discovery.view.met != met
+
+    def _record_dial(self, address: str) -> None:
         if self._discovery.dialed_by_member(address):
             self._view_changed.set()

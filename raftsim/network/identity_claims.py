@@ -45,7 +45,7 @@ class IdentityClaims:
             history=own_hello.history,
             reported_stage=LEADERLESS,  # an empty server at the old address must query this one before it joins
         )
-        self._request = DiscoveryRequest(own_view)
+        self._request = DiscoveryRequest(own_view, indirect=True)
         self._tls = tls
         self._key = key
         self._dialer = dialer

@@ -8,6 +8,8 @@ from typing import Final
 from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import SILENCE_S
 from raftsim.server.ports import Clock
+from raftsim.server.rolling_upgrades import UpgradeGate
+from raftsim.server.unrecorded_removal import UnrecordedRemoval
 
 # A refused server keeps asking, because an operator may have added it back while the leader couldn't reach it.
 _REFUSED_WAIT_S: Final = 30.0
@@ -16,23 +18,19 @@ _REFUSED_WAIT_S: Final = 30.0
 class Standing:
     """Tracks whether this server should ask to join its cluster."""
 
-    def __init__(self, raft: Raft, clock: Clock, dead_after_s: float) -> None:
+    def __init__(self, raft: Raft, clock: Clock, dead_after_s: float, gate: UpgradeGate) -> None:
         self._raft = raft
         self._clock = clock
         self._long_stall_s = max(dead_after_s - SILENCE_S, dead_after_s / 2)
         self._refused_at = -inf
-        # The remaining fields only matter while a member runs a release whose log can't record removals.
-        self._is_member = raft.config.address(raft.id) is not None
-        self._unrecorded_removal_at: float | None = None
-        self._absent_at = -inf
-        self._last_tick = inf
+        self._unrecorded_removal = UnrecordedRemoval(raft, gate)
 
     @property
     def may_ask(self) -> bool:
         """Whether this process may ask to join without an operator's request."""
         now = self._clock.now()
         is_refused = self._raft.leader_contact < self._refused_at and now < self._refused_at + _REFUSED_WAIT_S
-        return not is_refused and not self.is_stalled(now) and self._unrecorded_removal_at is None
+        return not (is_refused or self.is_stalled(now) or self._unrecorded_removal.keeps_out)
 
     @property
     def should_ask(self) -> bool:
@@ -56,22 +54,9 @@ class Standing:
         """Return whether the disk has been stalled for about as long as it takes to declare a server dead."""
         return self._raft.durable.stalled(now) > self._long_stall_s
 
-    # Without a record, the leader would admit any server. So a server that sees such a removal stays out, unless it was
-    # suspended or stalled at the time.
-
     def config_changed(self, now: float) -> None:
-        raft = self._raft
-        was_member, self._is_member = self._is_member, raft.config.address(raft.id) is not None
-        if self._is_member:
-            self._unrecorded_removal_at = None
-        elif was_member and raft.config.removal(raft.id) is None:
-            self._unrecorded_removal_at = now
+        self._unrecorded_removal.config_changed(now)
 
     def tick(self, now: float) -> None:
         """Call this with every round of pings."""
-        if now - self._last_tick > SILENCE_S or self.is_stalled(now):
-            self._absent_at = now
-        self._last_tick = now
-        removed_at = self._unrecorded_removal_at
-        if removed_at is not None and abs(removed_at - self._absent_at) < SILENCE_S / 2:
-            self._unrecorded_removal_at = None
+        self._unrecorded_removal.tick(now, is_stalled=self.is_stalled(now))

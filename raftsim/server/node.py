@@ -125,11 +125,11 @@ class Node:
 
         # The members
         detector = self.failure_detector = FailureDetector(info, raft, Roster(info))
-        self.standing = Standing(raft, clock, node_settings.dead_after_s)
+        self.gate = UpgradeGate(raft, self.continuity, self.layers.locks, detector.roster.known)
+        self.standing = Standing(raft, clock, node_settings.dead_after_s, self.gate)
         self.reachability = Reachability(info, raft, network, detector, self.standing)
         config = self.layers.autopilot
         self.records = MemberRecords(raft, config, clock, detector, self.reachability, node_settings.dead_after_s)
-        self.gate = UpgradeGate(raft, self.continuity, self.layers.locks, detector.roster.known)
 
         # Requests from clients, and from this server as the leader
         self.router = self._new_router(node_settings, rng, history_id, cluster_id)

@@ -60,6 +60,11 @@ class PeerInfo:
     peer_protocol: int = PEER_PROTOCOL
     join_id: str = ""
 
+    @property
+    def predates_removals(self) -> bool:
+        """Whether this release can't decode a removal record. One that only emulates an older protocol can."""
+        return self.peer_protocol < REMOVALS_SINCE and self.build.startswith(("0.1.", "0.2.", "0.3.", "0.4."))
+
     def moved_from(self, address: str) -> str | None:
         """Return this server's address if it should replace `address`. In Raft protocol 2, servers can't move."""
         return None if self.raft_protocol == 2 or self.address == address else self.address

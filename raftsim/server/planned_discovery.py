@@ -57,7 +57,8 @@ class PlannedDiscovery(Discovery):
     @property
     def others(self) -> list[str]:
         """The addresses to query in every round. This includes missing servers, because all of them are required."""
-        return sorted({*self._views, *self._listed, *self._members.addresses(), *self.rejections})
+        members = {*self._members.addresses(), *self._unanswered_members}
+        return sorted({*self._views, *self._listed, *members, *self.rejections})
 
     @property
     def grace_s(self) -> float:
@@ -72,9 +73,9 @@ class PlannedDiscovery(Discovery):
         """Always false, because the plan lists every server to contact."""
         return False
 
-    def receive_view(self, view: DiscoveryView, asked: str = "") -> None:
+    def receive_view(self, view: DiscoveryView, asked: str = "", *, indirect: bool = False) -> None:
         self._has_contact = True
-        super().receive_view(view, asked)
+        super().receive_view(view, asked, indirect=indirect)
 
     def _describe_progress(self) -> str:
         met_ids = {view.info.id for view in self._planned_views()} | {self._own_info.id}

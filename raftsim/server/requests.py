@@ -221,13 +221,14 @@ class Join:
     value of None once the change is committed.
 
     Unless an operator is asking, `join_id` identifies the process that is. If that's the server itself, `removal` is
-    the `removal_of` the last refusal that it got, or 0.
+    the `removal_of` the last refusal that it got, or 0. `predates_removals` is from the server's `PeerInfo`.
     """
 
     id: str
     address: str
     join_id: str = ""
     removal: int | None = None
+    predates_removals: bool = False
 
 
 @dataclass(slots=True)
@@ -337,6 +338,11 @@ def join_failure(outcome: Outcome) -> str:
     """Return an error message for the outcome of a `Join`, or "" if it succeeded."""
     if outcome.kind == UNKNOWN:
         return f"the outcome is unknown, so the server may have been added: {outcome.reason}"
+    if outcome.reason == TOO_OLD:
+        return (
+            "nothing was changed: the joining server runs a release that can't read this cluster's record of a "
+            "removal, so upgrade it to 0.5.0 or later"
+        )
     return "" if outcome.kind == OK else f"nothing was changed: {outcome.reason}"
 
 

@@ -19,13 +19,14 @@ from typing import Any, Final
 from raftsim.machine import continuity
 from raftsim.machine.base import CONTINUITY_SINCE, InvalidRequest, Leasing, Machine, Slices, UnreadableState
 from raftsim.machine.variable_commands import LOCKS_SINCE
+from raftsim.raft.config import Config
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.server import requests
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, REMOVALS_SINCE, Known, PeerInfo
-from raftsim.server.requests import REFUSED, Command, Outcome, RenewLock, Request, RestoreStep
+from raftsim.server.requests import REFUSED, Command, Join, Outcome, RenewLock, Request, RestoreStep
 
-_GATED: Final = frozenset({Command, RenewLock, RestoreStep})
+_GATED: Final = frozenset({Command, Join, RenewLock, RestoreStep})
 
 
 class UpgradeGate:
@@ -44,6 +45,8 @@ class UpgradeGate:
         """Return a refusal if the request needs servers to be upgraded first, or None otherwise."""
         if type(request) not in _GATED:
             return None
+        if isinstance(request, Join):
+            return self._join_refusal(request)
         raft = self._raft
         known = self._known
         older = self._possibly_older()
@@ -68,6 +71,12 @@ class UpgradeGate:
             return None
         return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names})
 
+    def _join_refusal(self, join: Join) -> Outcome | None:
+        """Refuse a server that would keep running, but drop every connection that brings it a removal record."""
+        if join.predates_removals and self._raft.config.removed:
+            return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": REMOVALS_SINCE, "servers": [join.id]})
+        return None
+
     def _possibly_older(self) -> list[str]:
         """Return the servers that must understand a request, and may run an earlier release.
 
@@ -85,12 +94,13 @@ class UpgradeGate:
             older.append(raft.leader)
         return older
 
-    def allows_removal_records(self, dismissed: Collection[str]) -> bool:
+    def allows_removal_records(self, dismissed: Collection[str], config: Config | None = None) -> bool:
         """Return whether the log already has removal records, or every member is known to be able to decode them.
 
-        The `dismissed` servers, which an operator is removing, only count if they're known to be too old.
+        The `dismissed` servers, which an operator is removing, only count if they're known to be too old. `config`
+        defaults to the latest configuration.
         """
-        config = self._raft.config
+        config = config or self._raft.config
         protocols = dict.fromkeys(dismissed, REMOVALS_SINCE) | self.peer_protocols()
         protocols[self._raft.id] = self._known[self._raft.id].info.peer_protocol
         return bool(config.removed) or all(protocols.get(id, 0) >= REMOVALS_SINCE for id in config.members())

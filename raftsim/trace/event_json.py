@@ -33,7 +33,7 @@ RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "ChangeMembership": ("rule",),
     "Config": ("removed",),
     "InstallReply": ("sync_ms",),
-    "Join": ("join_id", "removal"),
+    "Join": ("join_id", "removal", "predates_removals"),
     "PeerInfo": ("join_id",),
     "Ping": ("probe", "silent"),
     "PlannedChange": ("rule", "address"),

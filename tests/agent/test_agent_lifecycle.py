@@ -153,12 +153,10 @@ async def test_new_member_joins_each_server_once(start, config, peers, monkeypat
     monkeypatch.setattr(WaitingServer, "decide", decide)
     monkeypatch.setattr(WaitingServer, "members_to_join", [listed, found])
     monkeypatch.setattr(Joining, "start", Mock())
-    monkeypatch.setattr(Joining, "join_once", Mock())
     agent = await start(retry_join=(listed,))
     await agent.find_cluster()
     assert (agent.cluster_id, agent.history_id, agent.must_find_cluster) == ("c", "h", False)
-    Joining.start.assert_called_once_with([met])
-    assert [call.args for call in Joining.join_once.mock_calls] == ([] if first else [([found],)])
+    Joining.start.assert_called_once_with([met], () if first else [listed, found])
 
 
 @pytest.mark.parametrize("is_initial", [True, False])

@@ -135,21 +135,31 @@ async def test_new_server_keeps_joining_until_it_has_a_leader(member):
     assert member.joins == [(0, A), (1, A), (2, A)]
 
 
-async def test_join_once_retries_but_never_rejoins(member):
+async def test_found_member_is_asked_until_the_leader_decides_but_never_again(member):
     member.live.standing.should_ask = True
-    member.create(retry_max=1).join_once([A])
+    member.create(retry_max=1).start(found=[A])
     await member.run(1)
     member.responses[A] = Answer(view_of(A))
     await member.run(6)
     assert member.joins == [(0, A), (2, A)]
 
 
+async def test_server_that_lists_only_itself_asks_its_peers_but_adds_no_stranger(member):
+    member.responses[B] = Answer(view_of(B, cluster_id=""))
+    member.live.reachable_peers = lambda: [B]
+    member.live.standing.should_ask = True
+    member.create(OWN).start()
+    await member.run(2)
+    assert member.joins == [(1, B), (2, B)]
+    member.live.call.assert_not_called()
+
+
 @pytest.mark.parametrize("view", [view_of(OWN), view_of(A, "eu")], ids=["itself", "other region"])
-async def test_address_outside_the_cluster_is_not_retried_and_does_not_count_as_joined(member, view):
+async def test_address_outside_the_cluster_is_retried_and_does_not_count_as_joined(member, view):
     member.responses[A] = Answer(view)
     member.create(A, B).start()
     await member.run(2)
-    assert member.joins == [(0, A), (0, B), (2, B)]
+    assert member.joins == [(0, A), (0, B), (2, A), (2, B)]
     member.live.found.assert_not_called()
 
 

@@ -6,6 +6,7 @@ import asyncio
 import json
 import os
 import re
+import shutil
 import signal
 import sys
 import urllib.request
@@ -96,16 +97,22 @@ def upgrade_with_removals(servers, _old, new, clients):
     first, second, third, upgraded, outdated = servers
     members = [first, second, third]
     restart_with([(upgraded, new), (first, new)], servers, clients)
-
-    def remove(leader, server):
-        wait_until(lambda: leads(leader, servers))
-        path = f"/v1/operator/raft/peer?address={server.rpc}"
-        wait_until(lambda: leader.request("DELETE", path) is not None or server.rpc not in peers_of(leader))
-
-    remove(first, outdated)
-    remove(second, upgraded)
+    remove(first, outdated, servers)
+    remove(second, upgraded, servers)
     restart_with([(second, new), (third, new)], members, clients)
     assert peers_of(third) == {member.rpc for member in members}
+
+
+def remove(leader, server, servers):
+    """Make `leader` the leader, and have it remove `server`."""
+    path = f"/v1/operator/raft/peer?address={server.rpc}"
+
+    def try_to_remove():
+        if leads(leader, servers):
+            leader.request("DELETE", path)
+        return server.rpc not in peers_of(leader)
+
+    wait_until(try_to_remove)
 
 
 def peers_of(server):
@@ -164,24 +171,53 @@ async def test_upgrade_under_load_loses_no_writes(commit: str, tmp_path: Path) -
 @pytest.mark.live
 @pytest.mark.upgrade
 @pytest.mark.timeout(1_200)
-async def test_removals_during_an_upgrade_stay_in_effect(tmp_path):
-    await check_under_load(upgrade_with_removals, LAST_WITHOUT_REMOVAL_RECORDS, tmp_path, size=5, rejoins=True)
+@pytest.mark.parametrize("commit", [LAST_WITHOUT_REMOVAL_RECORDS, PREVIOUS_RELEASE])
+async def test_removals_during_an_upgrade_lose_no_writes_and_stay_in_effect(commit, tmp_path):
+    await check_under_load(upgrade_with_removals, commit, tmp_path, size=5, rejoins=True)
+
+
+@pytest.mark.live
+@pytest.mark.upgrade
+def test_server_that_cannot_read_a_removal_record_is_told_to_upgrade(tmp_path):
+    old = source_of(LAST_WITHOUT_REMOVAL_RECORDS, tmp_path / "old")
+    servers = create_servers(tmp_path, size=3, rejoins=True)
+    leader, _, replaced = servers
+    try:
+        for server in servers:
+            server.start(REPOSITORY)
+        wait_until(lambda: all(leader.build(server.rpc) for server in servers))
+        remove(leader, replaced, servers)
+        replaced.end(signal.SIGKILL)
+        shutil.rmtree(tmp_path / "n3")
+        replaced.start(old)
+        replaced.process.wait_for("upgrade it to 0.5.0")
+        assert replaced.rpc not in peers_of(leader)
+        replaced.end(signal.SIGTERM)
+        replaced.start(REPOSITORY)
+        wait_until(lambda: replaced.rpc in peers_of(leader))
+    finally:
+        for server in servers:
+            server.end(signal.SIGKILL)
+
+
+def create_servers(directory, *, size, rejoins):
+    ports = free_ports("127.0.0.1", 2 * size)
+    rpcs = {f"n{number}": f"127.0.0.1:{port}" for number, port in enumerate(ports[:size], 1)}
+    return [
+        UpgradedServer(directory, name, http, rpcs, rejoins=rejoins)
+        for name, http in zip(rpcs, ports[size:], strict=True)
+    ]
 
 
 async def check_under_load(procedure, commit, tmp_path, *, size, rejoins):
     old = source_of(commit, tmp_path / "old")
-    ports = free_ports("127.0.0.1", 2 * size)
-    rpcs = {f"n{number}": f"127.0.0.1:{port}" for number, port in enumerate(ports[:size], 1)}
-    servers = [
-        UpgradedServer(tmp_path, name, http, rpcs, rejoins=rejoins)
-        for name, http in zip(rpcs, ports[size:], strict=True)
-    ]
+    servers = create_servers(tmp_path, size=size, rejoins=rejoins)
     try:
         for server in servers:
             server.start(old)
         await asyncio.to_thread(wait_until, lambda: servers[0].status()["leader"])
         async with AsyncExitStack() as stack:
-            addresses = list(rpcs.values())
+            addresses = [server.rpc for server in servers]
             clients = [await historian(stack, addresses, f"c{n}", PATIENT, [MIX], seed=1) for n in range(WRITERS)]
             async with asyncio.TaskGroup() as tasks:
                 changes = tasks.create_task(asyncio.to_thread(procedure, servers, old, REPOSITORY, clients))

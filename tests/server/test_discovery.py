@@ -566,3 +566,28 @@ def test_dialing_members_are_bounded_and_have_one_pending_query_each() -> None:
     assert len(server.missing) == 2 * MAX_INITIAL_SERVERS
     server.receive_view(member("b", LEADERLESS))
     assert server.dialed_by_member("b:1")
+
+
+def test_dial_is_no_invitation_and_stops_delaying_the_bootstrap_once_the_leader_says_so() -> None:
+    server = searched(Discovery(info("c"), 2, []))
+    server.dialed_by_member("a:1")
+    server.receive_view(member("a", LEADERLESS), "a:1", indirect=True)
+    server.receive_view(DiscoveryView(info("d"), "", 2, ("c:1", "d:1"), complete=True))
+    assert (server.decision, server.needs_invitation("a:1")) == (None, True)
+    server.not_invited(member("a", LED), "a:1")
+    assert [each.address for each in server.decision.first.servers] == ["c:1", "d:1"]
+
+
+def test_member_that_is_listed_under_another_address_needs_no_invitation() -> None:
+    server = Discovery(info("c"), 0, ["a:2"])
+    server.dialed_by_member("a:1")
+    server.receive_view(member("a", LEADERLESS), "a:2")
+    server.not_invited(member("a", LED), "a:1")
+    assert (server.needs_invitation("a:1"), server.others) == (False, ["a:1"])
+
+
+@pytest.mark.parametrize("reached", ["c", "d"], ids=["itself", "another empty server"])
+def test_load_balancer_is_tried_again_after_it_led_to_no_cluster(reached: str) -> None:
+    server = searched(Discovery(info("c"), 0, ["balancer:1"]))
+    server.receive_view(DiscoveryView(info(reached)), "balancer:1")
+    assert server.to_try == ["balancer:1"]

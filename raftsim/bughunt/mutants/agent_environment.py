@@ -83,7 +83,7 @@ def rejoin_waits_for_interval() -> None:
 
     It stays out of the cluster long after its links are back up.
     """
-    edit(load("agent.joining:Joining"), "_join_through_peers", ("self._live.standing.should_ask", "False"))
+    edit(load("agent.joining:Joining"), "_keep_asking_peers", ("self._live.standing.should_ask", "False"))
 
 
 @in_agent_tier("slow_environments:client_loses_power")

@@ -162,7 +162,7 @@ def wiped_seed_never_joins() -> None:
 
     A seed server lists no others. In Raft protocol 3, it has a new ID after a wipe, so it never becomes a member again.
     """
-    replace(load("agent.joining:Joining"), "join_once", lambda *_: None)
+    edit(load("agent.joining:Joining"), "start", ("set(found) - join_list", "()"))
 
 
 @in_agent_tier("joins:follower_replaced")

@@ -30,12 +30,16 @@ class DiscoveryRequest:
 
     If `joins` is set, the receiver also adds the sender to its cluster. See `cluster_key.py` for `nonce`.
     `removal` is None if an operator asked for the join. Otherwise, it's from the sender's last answer, or 0.
+
+    `indirect` means that the sender didn't get the receiver's address from its join list or an operator, so a stranger
+    may have it by now. A server without a cluster treats such a request like a dial (see `server/discovery.py`).
     """
 
     view: DiscoveryView
     joins: bool = False
     nonce: bytes = b""
     removal: int | None = None
+    indirect: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,11 +47,15 @@ class Answer:
     """A discovery response. `refusal` is a one-line reason if the sender wasn't added, and "" otherwise.
 
     `removal` is the log index of the sender's removal if that's the reason, and 0 otherwise.
+
+    `is_stranger` answers an `indirect` request from a server without a cluster. It means that the leader's current
+    configuration doesn't have the sender. Releases before 0.6.0 never set it.
     """
 
     view: DiscoveryView
     refusal: str = ""
     removal: int = 0
+    is_stranger: bool = False
 
 
 def _read_server(value: Any) -> tuple[str, str]:
@@ -129,8 +137,8 @@ _VIEWS: Final = Family[DiscoveryView](
 _VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)
 _DISCOVERY_MESSAGES: Final = Family[DiscoveryRequest | Answer](
     "a discovery message",
-    Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, OPTIONAL_NUMBER, later=(b"", None)),
-    Form(2, Answer, _VIEW, TEXT, NUMBER, later=(0,)),
+    Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, OPTIONAL_NUMBER, FLAG, later=(b"", None, False)),
+    Form(2, Answer, _VIEW, TEXT, NUMBER, FLAG, later=(0, False)),
 )
 
 

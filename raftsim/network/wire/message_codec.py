@@ -134,7 +134,7 @@ REQUESTS: Final = Family[Request](
     Form(7, requests.ReadIndex),
     Form(8, requests.ReadStatus, FLAG),
     Form(9, requests.RestoreStep, DATA),
-    Form(10, requests.Join, ID, ADDRESS, TEXT, OPTIONAL_NUMBER, later=("", None)),
+    Form(10, requests.Join, ID, ADDRESS, TEXT, OPTIONAL_NUMBER, FLAG, later=("", None, False)),
     Form(11, requests.RenewLock, TEXT, TEXT, TEXT),
 )
 OUTCOMES: Final = Family[Outcome]("an outcome", Form(1, Outcome, OUTCOME_KIND, PLAIN, TEXT, PLAIN, FLAG))

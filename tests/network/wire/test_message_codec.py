@@ -47,7 +47,7 @@ COMMAND_REQUEST = (5, "n1", "n2", 1, (1, b"x"))
 READ_MEMBERSHIP = (5, "n1", "n2", 1, (3, True))
 REMOVE_PEER = (5, "n1", "n2", 1, (4, "n3", None))
 REMOVE_BY_ADDRESS = (5, "n1", "n2", 1, (5, (("remove", "", "127.0.0.1:4667"),), "dead"))
-JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667", "process", 8))
+JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667", "process", 8, True))
 RENEW_LOCK = (5, "n1", "n2", 1, (11, "default", "a", "lock"))
 # The values of the trailing fields that earlier releases omit, by tag.
 DEFAULTS = {3: (None, False), 4: (False, None), 7: (b"",), 8: (None, None), 11: (None, ())}

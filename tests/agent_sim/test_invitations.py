@@ -1,0 +1,113 @@
+"""A server with a join list never stops asking, and only the leader's current configuration makes a dial count."""
+
+from math import inf
+
+import pytest
+
+from raftsim.agent import agent
+from raftsim.agent_sim.world import AgentWorld
+from raftsim.faults.kinds import disks, links
+from tests.agent_sim.steps import FAST_RETRIES, get, put, request, settle, wait_for, wait_for_output
+from tests.agent_sim.test_joining import NAMES, RETRY_JOIN, join, peers
+from tests.agent_sim.test_removals import remove
+
+CONFIG = {**FAST_RETRIES, "server.raft_protocol": 3}
+
+
+def member_ids(world, name):
+    return [server["id"] for server in request(world, name, "/v1/raftsim/members")["servers"]]
+
+
+def cluster_id(world, name):
+    return request(world, name, "/v1/raftsim/status")["cluster_id"]
+
+
+def give_up_address_of_n3(world):
+    """Remove and wipe n3, after so many writes that a new server spends a while in the first configuration."""
+    for name in NAMES:
+        world.configure(name, {RETRY_JOIN: [world.rpc_address("n1")]})
+        world.restart(name)
+    settle(world)
+    put(world, "x" * 20_000, *map(str, range(12)))
+    remove(world, "n1", "n3")
+    world.wipe("n3")
+    world.run(12)  # The members stop dialing it.
+
+
+def add_server_that_dials_n3(world):
+    world.add_host("n4")
+    world.configure("n4", {RETRY_JOIN: [world.rpc_address("n1")]})
+    slow_links = frozenset((name, "n4") for name in ("n1", "n2"))
+    world.faults.inject(links.ChangeLinks(slow_links, {"bytes_per_s": 50_000}))
+    world.restart("n4")
+    world.run(15)
+    assert world.rpc_address("n4") in peers(world, "n1")
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_old_configuration_does_not_capture_a_server_of_another_cluster(protocol):
+    with AgentWorld(config={**CONFIG, "server.raft_protocol": protocol}, down=NAMES) as world:
+        give_up_address_of_n3(world)
+        world.add_host("n5")
+        for name in ("n3", "n5"):
+            join_list = [world.rpc_address("n3"), world.rpc_address("n5")]
+            world.configure(name, {"server.bootstrap_expect": 2, RETRY_JOIN: join_list})
+        world.restart("n3")
+        add_server_that_dials_n3(world)
+        assert cluster_id(world, "n3") == ""
+        world.restart("n5")
+        wait_for(world, lambda: cluster_id(world, "n3"), 10)
+        assert cluster_id(world, "n3") != cluster_id(world, "n1")
+
+
+@pytest.mark.parametrize("settings", [{}, {"raftsim.join": True}], ids=["waits for a join", "waits to be added"])
+def test_old_configuration_does_not_bring_back_a_wiped_server(settings):
+    with AgentWorld(config=CONFIG, down=NAMES) as world:
+        give_up_address_of_n3(world)
+        world.configure("n3", {"server.bootstrap_expect": 0, RETRY_JOIN: None, **settings})
+        world.restart("n3")
+        add_server_that_dials_n3(world)
+        assert cluster_id(world, "n3") == ""
+        assert world.rpc_address("n3") not in peers(world, "n1")
+
+
+@pytest.mark.parametrize("peer_protocol", [9, 10])
+def test_server_asks_again_after_its_join_is_rolled_back(peer_protocol):
+    with AgentWorld(config={**CONFIG, "raftsim.peer_protocol": peer_protocol}) as world:
+        leader, slow, wiped = settle(world)
+        world.wipe(wiped)
+        world.run(4)
+        world.faults.inject(disks.StallDisk(slow, inf))
+        world.restart(wiped)
+        wait_for_output(world, leader, "rolling back")
+        world.run(10)
+        world.faults.clear(world.faults.rows)
+        wait_for(world, lambda: world.status(wiped)["id"] in member_ids(world, slow), 30)
+        assert get(world, wiped) == "first"
+
+
+def test_server_rejoins_although_its_join_list_once_led_to_itself():
+    """The server can't tell its own gossip port from a load balancer that has picked it this time."""
+    with AgentWorld(config={**CONFIG, "raftsim.dead_after": "5s"}) as world:
+        leader, removed, _ = settle(world)
+        world.crash(removed)
+        wait_for(world, lambda: len(peers(world, leader)) == 2, 15)
+        world.configure(removed, {RETRY_JOIN: [f"{world.servers[removed].ip}:4648"]})
+        world.restart(removed)
+        wait_for(world, lambda: len(peers(world, leader)) == 3, 10)
+
+
+@pytest.mark.parametrize("has_removal", [False, True])
+@pytest.mark.parametrize("build", ["0.4.0", agent.__version__], ids=["old release", "emulation"])
+def test_old_release_is_told_to_upgrade_if_it_would_receive_a_removal_record(monkeypatch, build, has_removal):
+    with AgentWorld(config=CONFIG) as world:
+        leader, follower, removed = settle(world)
+        if has_removal:
+            remove(world, leader, removed)
+        monkeypatch.setattr(agent, "__version__", build)
+        world.add("n4", {"raftsim.peer_protocol": 9, RETRY_JOIN: [world.rpc_address(follower)]})
+        world.run(3)
+        is_refused = has_removal and build == "0.4.0"
+        assert ("upgrade it to 0.5.0" in world.output("n4")) == is_refused
+        assert ("upgrade it to 0.5.0" in join(world, leader, world.rpc_address("n4"))["error"]) == is_refused
+        assert (world.rpc_address("n4") in peers(world, leader)) != is_refused
