@@ -1,7 +1,7 @@
 """Run every benchmark for docs/benchmarks.md: python -m benchmarks.all -out=DIR
 
 Each benchmark writes its measurements to DIR/NAME.json and its tables to DIR/NAME.md. DIR/results.md collects all the
-tables under their headings. A full run takes about 40 minutes. If a benchmark fails, it's reported and skipped.
+tables under their headings. A full run takes about 50 minutes. If a benchmark fails, it's reported and skipped.
 
 With -page=benchmarks/results.md, the new tables replace the matching sections of that page. The page has a separate
 section that describes the machine. If you later rerun some benchmarks on a different machine, their sections get their
@@ -17,7 +17,17 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from benchmarks import failover, failover_delay, page, recovery, simulation, swarm_rate, throughput, user_raft
+from benchmarks import (
+    failover,
+    failover_delay,
+    leader_removal,
+    page,
+    recovery,
+    simulation,
+    swarm_rate,
+    throughput,
+    user_raft,
+)
 from benchmarks.catch_up import matrix as catch_up
 from benchmarks.options import bare_parser, run, some_of
 from benchmarks.report import machine, progress
@@ -49,6 +59,7 @@ PARTS = (
     ),
     Part("failover", "Failover", failover.main, ("-trials=30",)),
     Part("failover_delay", "Failover by network delay", failover_delay.main, ("-seeds=200",)),
+    Part("leader_removal", "Removing the leader", leader_removal.main, ("-trials=10",)),
     Part("log", "Startup with a long log", recovery.main, ("-parts=log", "-entries=100000,1000000")),
     Part("swarm", "Swarm", swarm_rate.main, ("-seeds=40",)),
     Part("simulation", "Simulation", simulation.main, ("-seconds=20", "-rounds=3", "-seeds=16")),

@@ -81,7 +81,7 @@ async def _outage(cluster: Cluster, servers: Sequence[Server], kill: Callable[[]
     while not done.is_set():
         if time.monotonic() - started > GIVE_UP_S:
             raise BenchmarkError(f"no write succeeded within {GIVE_UP_S:g} s after the leader was killed")
-        probe = asyncio.create_task(_probe(*requests[number % len(requests)], done))
+        probe = asyncio.create_task(try_write(*requests[number % len(requests)], done.set))
         probes.add(probe)
         probe.add_done_callback(probes.discard)
         number += 1
@@ -96,8 +96,8 @@ async def _outage(cluster: Cluster, servers: Sequence[Server], kill: Callable[[]
     return outage_s
 
 
-async def _probe(port: int, request: bytes, done: asyncio.Event) -> None:
-    """Send one write and set `done` if it succeeds."""
+async def try_write(port: int, request: bytes, on_success: Callable[[], None]) -> None:
+    """Send one write on a new connection, and call `on_success` if it succeeds."""
     try:
         async with asyncio.timeout(PROBE_TIMEOUT_S):
             reader, writer = await asyncio.open_connection("127.0.0.1", port)
@@ -107,7 +107,7 @@ async def _probe(port: int, request: bytes, done: asyncio.Event) -> None:
                 while data := await reader.read(_MAX_BYTES):
                     for line, _ in messages.feed(data):
                         if line.split()[1] == b"200":
-                            done.set()
+                            on_success()
                         return
             finally:
                 writer.close()

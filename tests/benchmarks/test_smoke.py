@@ -19,6 +19,7 @@ from benchmarks import (
     failover,
     failover_delay,
     install,
+    leader_removal,
     options,
     page,
     pagesite,
@@ -39,6 +40,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 pytestmark = [pytest.mark.integration, pytest.mark.live, pytest.mark.linux]
 
 NEEDS_ETCD = [pytest.mark.products, pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd is not installed")]
+NEEDS_NOMAD = [pytest.mark.products, pytest.mark.skipif(shutil.which("nomad") is None, reason="nomad is not installed")]
 NEEDS_CHROMIUM = pytest.mark.skipif(shutil.which("chromium") is None, reason="chromium is not installed")
 NEEDS_PYSYNCOBJ = pytest.mark.skipif(find_spec("pysyncobj") is None, reason="pysyncobj is not installed")
 
@@ -107,6 +109,19 @@ def test_failover(system: str, tmp_path: Path, temporary: Path) -> None:
     rows = rows_of(file, "failover")
     assert [row["trial"] for row in rows] == [1, 2]  # the second trial only has a quorum after the restart
     assert all(row["outage_s"] > 0 for row in rows)
+    assert processes_with(temporary) == []
+
+
+@pytest.mark.parametrize(
+    ("system", "settle_s"),
+    [("raftsim", 0.1), pytest.param("Nomad", 1, marks=NEEDS_NOMAD), pytest.param("etcd", 6, marks=NEEDS_ETCD)],
+)
+def test_leader_removal(system, settle_s, tmp_path, temporary):
+    file = tmp_path / "found.json"
+    leader_removal.main([f"-systems={system}", "-trials=1", f"-settle={settle_s}", f"-json={file}"])
+    rows = rows_of(file, "leader_removal")
+    assert [row["procedure"] for row in rows] == [leader_removal.DIRECT, leader_removal.AFTER_TRANSFER]
+    assert all(row["pause_s"] > 0 for row in rows)
     assert processes_with(temporary) == []
 
 
