@@ -1,6 +1,6 @@
 # A leader can be asked to remove itself, but it has to commit the change first. It stays leader until its removal is
-# committed by a majority that doesn't include itself, and only then steps down. The other servers stop receiving
-# heartbeats and elect a new leader.
+# committed by a majority that doesn't include itself, and only then steps down. With fast failover, it tells one of
+# the other servers to campaign. Otherwise, they elect a new leader once they stop receiving heartbeats.
 name: remove-leader
 about: >
   An operator removes the leader of a three-server cluster. The leader commits its own removal and steps down, and the

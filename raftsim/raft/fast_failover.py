@@ -1,20 +1,24 @@
-"""Fast failover: start an election early when the leader's process has exited.
+"""Fast failover: start an election early when there's known to be no leader to wait for.
 
-A follower detects the exit when its connection to the leader breaks and a new connection is refused. It then campaigns
-without waiting for its election timeout. This is safe because an election is safe at any time. If only this follower
-has lost contact with the leader, pre-vote keeps it from causing a disruption.
+A follower detects the leader's exit when its connection to the leader breaks and a new connection is refused. It then
+campaigns without waiting for its election timeout. This is safe because an election is safe at any time. If only this
+follower has lost contact with the leader, pre-vote keeps it from causing a disruption.
 
 All followers detect the exit at about the same time. If a message takes longer than their short random delays, they all
 campaign simultaneously. Randomness can't break that tie without knowing the network delay, so the pre-vote breaks it
 instead: a server that grants a pre-vote yields the election to the sender (`yield_to`). If the vote still splits, the
 retry delay doubles with each attempt until it exceeds the regular election timeout.
+
+A leader that gives up its vote names its successor instead (`hand_over`). This can't break a lease, because the leader
+steps down in the same turn, and has no lease anyway if fast failover is on.
 """
 
 from __future__ import annotations
 
 from typing import Final
 
-from raftsim.raft.messages import Vote
+from raftsim.raft.messages import TimeoutNow, Vote
+from raftsim.raft.progress import voting_followers
 from raftsim.raft.roles import FOLLOWER, PRE_CANDIDATE
 from raftsim.raft.state import RaftState
 
@@ -63,6 +67,29 @@ def yield_to(raft: RaftState, request: Vote) -> None:
         raft.become(FOLLOWER, leader=None)
     if raft.role == FOLLOWER:
         raft.election_deadline = raft.timeout_deadline
+
+
+def is_handing_over(raft: RaftState) -> bool:
+    """Return whether this leader will hand over as soon as its latest configuration commits.
+
+    It appends no commands in the meantime. They could only commit after that configuration, so they would end as
+    unknown, and they might leave no voter with the entire log.
+    """
+    return raft.settings.fails_over_fast and not raft.config.is_voter(raft.id)
+
+
+def hand_over(raft: RaftState) -> None:
+    """Tell a voter that has the entire log to campaign (dissertation 3.10 and 4.2.2). The caller must step down.
+
+    The quorum that has just committed the configuration provides such a voter. The target of a transfer comes first,
+    because it may be campaigning already. If the successor fails or misses the message, the election timeout applies.
+    """
+    followers = voting_followers(raft.progress)
+    successors = [id for id in raft.config.voters if id in followers and followers[id].match == raft.log.last_index]
+    successor = max(successors, key=lambda id: (id == raft.transfer_target, followers[id].contact, id), default=None)
+    if successor is not None:
+        raft.sent_timeout_now = True
+        raft.send(TimeoutNow(raft.term, raft.id, successor))
 
 
 def _campaign_by(raft: RaftState, deadline: float) -> None:

@@ -18,7 +18,7 @@ class Settings:
     commit_delay_s: float = 0.02  # max delay before followers get a new commit index, if there are no entries to send
     pre_vote: bool = True
     check_quorum: bool = True
-    fast_failover: bool = True  # start an election soon after the leader's process exits (requires pre_vote)
+    fast_failover: bool = True  # elect a leader soon after the last one exits or is removed (requires pre_vote)
     failover_delay_max_s: float = 0.05
     stickiness: bool = True  # reject vote requests while in contact with the leader (dissertation 4.2.3)
     # As in hashicorp/raft, heartbeats don't restart a follower's timer, and it rejects votes until that has expired.
@@ -65,6 +65,10 @@ class Settings:
                 f"with max_clock_drift {self.max_clock_drift:g}, a lease lasts {self.lease_s:g} s, but it must last "
                 "longer than heartbeat_interval_s"
             )
+
+    @property
+    def fails_over_fast(self) -> bool:
+        return self.fast_failover and self.pre_vote
 
     @property
     def lease_s(self) -> float:

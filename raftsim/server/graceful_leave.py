@@ -16,7 +16,7 @@ def leave_steps(id: str) -> Generator[Request, Outcome, Outcome]:
     """Yield the requests that server `id` submits to itself in order to leave, and return the last outcome.
 
     The server announces that it's leaving, transfers leadership if it's the leader, and then requests its own removal.
-    A leader could remove itself directly, but the other servers would then have to detect that the leader is gone.
+    A leader could remove itself directly, but without fast failover, the other servers would then wait for a timeout.
     """
     yield requests.AnnounceLeave()
     outcome = yield requests.ReadStatus()

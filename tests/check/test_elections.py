@@ -7,7 +7,7 @@ import pytest
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import NOOP, Entry, HardState, Restored, bootstrapped
 from raftsim.raft.messages import TimeoutNow, Vote, VoteReply
-from raftsim.raft.roles import FOLLOWER, LEADER, LEARNER, PRE_CANDIDATE
+from raftsim.raft.roles import FOLLOWER, LEADER, LEARNER, PRE_CANDIDATE, REMOVE
 from raftsim.server.requests import REFUSED, TIMED_OUT, TRANSFERRING, Outcome, TransferLeadership
 from raftsim.trace.events import CRASH, OUTCOME, REQUEST, WIPE
 from tests.check.story import TALES, TRIO, Story, Tale, breaks, command, config, judge, keeps
@@ -179,6 +179,14 @@ def timeout_now_sent_to_non_voter(story: Story) -> None:
     story.lead_and_commit()
     story.change("n1", simple(TRIO, [Change(LEARNER, "n4", "n4")]), "n4")
     story.send(TimeoutNow(1, "n1", "n4"))
+
+
+@breaks("leadership transfer")
+def removed_leader_hands_over_to_lagging_server(story: Story) -> None:
+    story.lead_and_commit()
+    story.change("n1", simple(TRIO, [Change(REMOVE, "n1")]), "n2")
+    story.role("n1", FOLLOWER, 1)
+    story.send(TimeoutNow(1, "n1", "n3"))
 
 
 @breaks("message sanity")

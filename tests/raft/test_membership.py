@@ -187,9 +187,7 @@ def test_leader_can_be_removed_from_two_server_cluster() -> None:
     change(leader, remove("a"))
     cluster.run()
     assert leader.raft.role == FOLLOWER
-    assert cluster.raft("b").commit == 3
-    cluster.elect("b")
-    assert cluster.raft("b").commit == 4
+    assert (cluster.raft("b").role, cluster.raft("b").commit) == (LEADER, 4)
 
 
 def test_server_with_uncommitted_removal_can_campaign() -> None:
@@ -209,8 +207,8 @@ def test_server_with_uncommitted_removal_can_campaign() -> None:
     leader.time_out()
     cluster.run()
     assert (leader.raft.role, leader.raft.config.voters) == (FOLLOWER, ("b",))
-    assert cluster.raft("b").commit == leader.raft.commit == 4
-    cluster.elect("b")
+    assert leader.raft.commit == 4
+    assert (cluster.raft("b").role, cluster.raft("b").commit) == (LEADER, 5)
 
 
 def test_server_unaware_of_its_removal_does_not_disrupt_cluster() -> None:

@@ -247,10 +247,11 @@ def test_demoted_leader_steps_down_and_keeps_receiving_the_log() -> None:
     index = change(leader, listen("a"))
     assert leader.raft.role == LEADER
     cluster.run()
-    assert (leader.raft.role, leader.raft.commit) == (FOLLOWER, index)
-    cluster.elect("b").propose(b"x")
+    assert (leader.raft.role, leader.raft.leader) == (FOLLOWER, "c")
+    assert leader.raft.commit >= index
+    cluster["c"].propose(b"x")
     cluster.run()
-    cluster.beat("b")
+    cluster.beat("c")
     assert leader.state == [b"x"]
 
 
@@ -400,7 +401,9 @@ def test_change_resumes_after_a_restart(voter: str) -> None:
     cluster.run()
     for id in "ade":
         raft = cluster.raft(id)
-        assert (raft.term, raft.config.voters, raft.config.joint, raft.commit) == (2, tuple("ade"), False, index + 2)
+        assert (raft.config.voters, raft.config.joint, raft.config_index) == (tuple("ade"), False, index + 2)
+        assert raft.commit >= raft.config_index
+        assert raft.term == (2 if voter == "d" else 3)  # b hands over
     assert cluster.raft(voter).role == (LEADER if voter == "d" else FOLLOWER)  # b has left
 
 

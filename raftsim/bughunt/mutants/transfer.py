@@ -5,12 +5,13 @@ from __future__ import annotations
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.change_faults import transfer_fails_twice
 from raftsim.bughunt.mutants.reproducer_functions.transfer import (
+    remove_leader_with_lagging_voter,
     transfer_to_dead_server,
     transfer_to_lagging_server,
     transfer_to_learner,
     write_during_transfer,
 )
-from raftsim.raft import election, leadership_transfer
+from raftsim.raft import election, fast_failover, leadership_transfer
 from raftsim.raft.raft import Raft
 from raftsim.server.membership_requests import MembershipRequests
 
@@ -65,6 +66,24 @@ def told_to_stand_too_early() -> None:
         "send_timeout_now",
         ("if progress.match == raft.log.last_index and not progress.lost_disk:", "if True:"),
     )
+
+
+@with_reproducer(remove_leader_with_lagging_voter)
+@mutant(
+    "B20",
+    "a removed leader hands over to a voter that's behind",
+    needs=("membership", "hold"),
+    failed_check="leadership transfer",
+)
+def handover_to_lagging_voter() -> None:
+    """A leader whose removal has committed tells a voter to start an election, without checking that voter's log.
+
+    Only a majority is known to have the removal. Any other voter can't win, so the cluster has to wait for an election
+    timeout after all.
+
+    Source: Raft dissertation sections 3.10 and 4.2.2 (a removed leader can transfer leadership to an up-to-date voter)
+    """
+    edit(fast_failover, "hand_over", (" and followers[id].match == raft.log.last_index", ""))
 
 
 @mutant(

@@ -8,7 +8,7 @@ from raftsim.raft.roles import LEARNER
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.server.faults.message_match import Match
-from raftsim.server.requests import OK, ChangeMembership, TransferLeadership
+from raftsim.server.requests import OK, ChangeMembership, RemovePeer, TransferLeadership
 from raftsim.sim.world import World
 
 
@@ -55,6 +55,17 @@ def transfer_to_dead_server(seed: int) -> None:
     world.run(0.05)
     outcome = world.request(leader, put("key", "later"))
     require(world, outcome.kind == OK, LIVENESS, f"a write failed ({outcome.kind}): {outcome.reason}")
+
+
+def remove_leader_with_lagging_voter(seed: int) -> None:
+    """Remove the leader of five servers while one voter gets heartbeats but no entries. It must not take over."""
+    world = World(5, seed=seed)
+    leader = elected(world)
+    world.run(1)
+    lagging = max(world.ids[name] for name in world.names if name != leader)  # the highest ID wins a tie
+    world.hold(Match({"append"}, dst={lagging}))
+    assert world.request(leader, RemovePeer(id=world.ids[leader])).kind == OK
+    world.run(0.2)
 
 
 def read_after_transfer(seed: int) -> None:
