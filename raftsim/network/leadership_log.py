@@ -20,7 +20,8 @@ from raftsim.trace.timeline.cluster_watch import ClusterWatch
 from raftsim.trace.timeline.leader_watch import RESOLUTION_S, Window, WorkingPeriod
 
 _TICK_S: Final = 0.01
-_RECORD: Final = struct.Struct("<B7x5d16x")  # The size divides a page's, so that a reader never sees half a record.
+_LATE_S: Final = RESOLUTION_S - _TICK_S  # On a busy machine, a fault can hit a process that is late for its tick.
+_RECORD: Final = struct.Struct("<B7x6d8x")  # The size divides a page's, so that a reader never sees half a record.
 _ELECTED, _ENDED, _OPEN = range(3)
 _SELF: Final = "self"
 
@@ -50,7 +51,7 @@ class LeadershipLog:
             elections = self._watch.elections
             self._watch(Event(now, _SELF, kind, subject))
             if self._watch.elections > elections:
-                self._write(_RECORD.pack(_ELECTED, now, now, now, now, 0.0), is_final=True)
+                self._write(_RECORD.pack(_ELECTED, now, now, now, now, 0.0, 0.0), is_final=True)
             if kind == events.ROLE or (kind == events.COMMIT and not self._has_open_record):
                 self._save()
 
@@ -58,7 +59,7 @@ class LeadershipLog:
         """Return the time. If the process hasn't run for a while, it couldn't commit in the meantime."""
         now = time.monotonic()
         if now - self._ran_s > RESOLUTION_S and (leader := self._watch.leaders.get(_SELF)):
-            leader.stopped(_after_last_sign(self._ran_s))
+            leader.stopped(Window(self._ran_s, self._ran_s + _TICK_S), _LATE_S)
             self._has_open_record = False
         self._ran_s = now
         return now
@@ -96,22 +97,17 @@ def read_leadership_log(path: Path, name: str, running_at: float | None) -> tupl
     content = path.read_bytes()
     records = list(_RECORD.iter_unpack(content[: len(content) // _RECORD.size * _RECORD.size]))
     periods = []
-    for number, (kind, *times, longest_wait_s) in enumerate(records, 1):
+    for number, (kind, *times, grace_s, longest_wait_s) in enumerate(records, 1):
         start, end = Window(*times[:2]), Window(*times[2:])
         is_current = number == len(records) and running_at is not None and running_at - end.latest_s <= RESOLUTION_S
         if kind == _OPEN and not is_current:
-            end = Window(end.earliest_s, _after_last_sign(end.latest_s).latest_s)
+            end, grace_s = Window(end.earliest_s, end.latest_s + _TICK_S), _LATE_S
         if kind != _ELECTED:
-            periods.append(WorkingPeriod(name, start, end, kind == _OPEN and is_current, longest_wait_s))
+            periods.append(WorkingPeriod(name, start, end, kind == _OPEN and is_current, grace_s, longest_wait_s))
     return periods, [time_s for kind, time_s, *_ in records if kind == _ELECTED]
-
-
-def _after_last_sign(ran_s: float) -> Window:
-    """Return when a process stopped running. On a busy machine, it may already have been late for its next tick."""
-    return Window(ran_s, ran_s + RESOLUTION_S)
 
 
 def _pack(period: WorkingPeriod) -> bytes:
     start, end = period.start, period.end
     times = start.earliest_s, start.latest_s, end.earliest_s, end.latest_s
-    return _RECORD.pack(_OPEN if period.is_open else _ENDED, *times, period.longest_wait_s)
+    return _RECORD.pack(_OPEN if period.is_open else _ENDED, *times, period.grace_s, period.longest_wait_s)

@@ -25,7 +25,7 @@ from raftsim.machine.sessions import register_command, session_command
 from raftsim.server.requests import BAD_RESULT, INVALID, OK, REFUSED, UNKNOWN, Command, Outcome, Query
 from raftsim.sim.sample_requests import Samples
 from raftsim.sim.workload import Mix, with_values
-from raftsim.trace.timeline.write_stalls import READS, TimedRequest
+from raftsim.trace.timeline.write_stalls import TimedRequest
 
 SESSION_RESULTS: Final = Limits().results  # the number of results that a session caches
 
@@ -122,8 +122,8 @@ class Clients:
         failed = [(operation.called, ended_s) for operation, ended_s, _ in self.failed_calls]
         return failed + [(operation.called, inf) for operation in self.in_flight.values()]
 
-    def writes(self) -> list[TimedRequest]:
-        """Return the times and the outcome of every write, including those that were refused or are in flight."""
+    def requests(self) -> list[TimedRequest]:
+        """Return the times and the outcome of every call, including those that were refused or are in flight."""
         calls: list[tuple[Operation, float | None, str]] = [
             *((operation, operation.returned, OK) for operation in self.operations if operation.returned is not None),
             *self.failed_calls,
@@ -132,7 +132,6 @@ class Clients:
         return [
             TimedRequest(operation.function, operation.called, ended_s, outcome)
             for operation, ended_s, outcome in calls
-            if operation.function not in READS
         ]
 
     def history(self) -> list[Operation]:

@@ -158,8 +158,8 @@ class LiveClientRun:
     def unanswered(self) -> list[tuple[float, float]]:
         return self._live_clients.call(self._clients.unanswered)
 
-    def writes(self) -> list[TimedRequest]:
-        return self._live_clients.call(self._clients.writes)
+    def requests(self) -> list[TimedRequest]:
+        return self._live_clients.call(self._clients.requests)
 
     def history(self) -> list[Operation]:
         return self._live_clients.call(self._clients.history)

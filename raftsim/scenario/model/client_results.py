@@ -67,9 +67,10 @@ class ClientGroupResults:
             (operation for run in self._runs for operation in run.history()), key=lambda operation: operation.called
         )
 
-    def writes(self) -> list[TimedRequest]:
-        """Return the times and the outcome of every write."""
-        return [write for run in self._runs for write in run.writes()]
+    def writers_requests(self) -> list[TimedRequest]:
+        """Return the times and the outcome of every call, or nothing if the group has only read."""
+        requests = [request for run in self._runs for request in run.requests()]
+        return requests if any(request.is_write for request in requests) else []
 
     def acked(self, since: float) -> int:
         """Return the number of acknowledged operations that started after `since`."""

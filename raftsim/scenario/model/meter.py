@@ -36,10 +36,10 @@ class Meter:
         self._writes: list[TimedRequest] = []
         table.timer = self._timing
 
-    def figures(self, client_writes: Sequence[TimedRequest] = ()) -> Figures:
-        """Return the figures so far, for the steps' writes together with `client_writes`."""
+    def figures(self, client_requests: Sequence[TimedRequest] = ()) -> Figures:
+        """Return the figures so far, for the steps' writes together with `client_requests`."""
         end_s = self._now()
-        return measure(self._leadership(end_s), self._interventions, [*self._writes, *client_writes], end_s)
+        return measure(self._leadership(end_s), self._interventions, [*self._writes, *client_requests], end_s)
 
     def timed(
         self, request: Command | Query, done: Callable[[Outcome], None] | None = None

@@ -213,8 +213,8 @@ class ClientRun(Protocol):
         A call in flight has an end time of inf.
         """
 
-    def writes(self) -> list[TimedRequest]:
-        """Return the times and the outcome of every write."""
+    def requests(self) -> list[TimedRequest]:
+        """Return the times and the outcome of every call."""
 
     def history(self) -> list[Operation]:
         """Return `operations` plus the in-flight operations, which are marked as pending."""

@@ -118,12 +118,13 @@ class Restart:
             qualifier=" that is down",
             advise=Advisor.on_restart,
         )
-        if self.peer_protocol is None:
-            context.target.restart(*servers)
-        else:
-            for name in servers:
-                context.target.faults.set_peer_protocol(name, self.peer_protocol)
-                context.target.restart(name)
+        with context.fault_table.timer(None):
+            if self.peer_protocol is None:
+                context.target.restart(*servers)
+            else:
+                for name in servers:
+                    context.target.faults.set_peer_protocol(name, self.peer_protocol)
+                    context.target.restart(name)
         if self.starts:
             for name in servers:
                 context.fault_table.forget(context.fault_table.of(Outage, name))

@@ -214,7 +214,7 @@ class RunContext:
     def figures(self) -> Figures:
         """Return the run's figures so far."""
         groups = self.server_groups.history.client_results.values()
-        return self.target.meter.figures([write for results in groups for write in results.writes()])
+        return self.target.meter.figures([request for group in groups for request in group.writers_requests()])
 
     def record_write(self, write: DirectWrite, outcome: str) -> None:
         """Record the outcome of a write that isn't part of a `put` step."""

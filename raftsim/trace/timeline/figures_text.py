@@ -8,7 +8,7 @@ from typing import Final
 from raftsim.base.phrases import plain_duration
 from raftsim.trace.timeline.figures import Figures, Outage
 
-MIN_STALL_S: Final = 0.01  # shortest wait to report, since anything shorter is normal write latency
+_MIN_STALL_S: Final = 0.01  # shortest wait to report, since anything shorter is normal write latency
 _MIN_ERROR_S: Final = 0.0005  # smallest error to report for one outage
 
 DurationText = Callable[[float], str]
@@ -18,9 +18,11 @@ def summary(figures: Figures, duration_text: DurationText = plain_duration) -> s
     """Say in one sentence how long the cluster had no leader, and how long writes stalled."""
     text = _leadership(figures, duration_text)
     stall = figures.write_stall
-    if stall and stall.lasted_s >= MIN_STALL_S:
-        suffix = "" if stall.served_again else ", until the end of the run"
-        text += f"; writes stalled for {duration_text(stall.lasted_s)}{suffix}"
+    # Without an outage, a wait within the precision is just the latency of a slow network.
+    shortest_s = _MIN_STALL_S if figures.outages else figures.precision_s or 0.0
+    if stall and stall.length_s > shortest_s:
+        suffix = "" if stall.ended else ", until the end of the run"
+        text += f"; writes stalled for {duration_text(stall.length_s)}{suffix}"
     return f"{text}."
 
 

@@ -31,6 +31,7 @@ class Window:
 class WorkingPeriod:
     """A period in which `leader` could commit. If `is_open`, it hadn't ended when it was last observed, at `end`.
 
+    A fault up to `grace_s` after `end` can still be what ended it, by interrupting work that was already under way.
     `longest_wait_s` is the longest wait for a proof that was accepted as slowness.
     """
 
@@ -38,6 +39,7 @@ class WorkingPeriod:
     start: Window
     end: Window
     is_open: bool = False
+    grace_s: float = 0.0
     longest_wait_s: float = 0.0
 
 
@@ -106,19 +108,15 @@ class LeaderWatch:
             if self._commit and not (self._entries or self._rounds or self._transfers):
                 self._prove(now, now)
 
-    def stopped(self, when: Window) -> None:
+    def stopped(self, when: Window, grace_s: float = 0.0) -> None:
         """Record that the server stepped down, exited, or stopped running for a while."""
         if self._start is not None:
-            end, _ = self._end(when)
-            self._on_end(WorkingPeriod(self._name, self._start, end, longest_wait_s=self._longest_wait_s))
+            self._on_end(self._period(self._start, when, grace_s, is_open=False))
             self._start = None
 
     def current(self, now: float) -> WorkingPeriod | None:
         """Return the period that `on_end` hasn't received yet, if there is one."""
-        if self._start is None:
-            return None
-        end, is_overdue = self._end(Window(now, now))
-        return WorkingPeriod(self._name, self._start, end, not is_overdue, self._longest_wait_s)
+        return self._start and self._period(self._start, Window(now, now), 0.0, is_open=True)
 
     def _wait(self, now: float) -> None:
         if now < self._waiting_since_s:
@@ -144,7 +142,7 @@ class LeaderWatch:
     def _prove(self, earliest_s: float, now: float) -> None:
         wait_s = now - self._waiting_since_s
         if wait_s > RESOLUTION_S:
-            if self._is_overdue(wait_s):
+            if wait_s > self._patience_s():
                 self.stopped(Window(now, now))
             elif self._start is not None:
                 self._longest_wait_s = max(self._longest_wait_s, wait_s)
@@ -154,15 +152,18 @@ class LeaderWatch:
         self._proven_s = now
         self._waiting_since_s = now if self._entries or self._rounds or self._transfers else inf
 
-    def _end(self, when: Window) -> tuple[Window, bool]:
-        """Return when the period ends if the server stops at `when`, and whether it had already waited too long."""
-        if self._is_overdue(when.earliest_s - self._waiting_since_s):
-            return Window(self._proven_s, self._waiting_since_s), True
-        return Window(min(self._waiting_since_s, when.earliest_s), when.latest_s), False
+    def _period(self, start: Window, until: Window, grace_s: float, *, is_open: bool) -> WorkingPeriod:
+        """Return the period up to `until`, or up to the last proof if the next one was overdue by then."""
+        patience_s = self._patience_s()
+        if until.earliest_s - self._waiting_since_s > patience_s:
+            end, is_open, grace_s = Window(self._proven_s, self._waiting_since_s), False, patience_s
+        else:
+            end = Window(min(self._waiting_since_s, until.earliest_s), until.latest_s)
+        return WorkingPeriod(self._name, start, end, is_open, grace_s, self._longest_wait_s)
 
-    def _is_overdue(self, wait_s: float) -> bool:
+    def _patience_s(self) -> float:
         usual_s = max(_median(self._commit_latencies_s), _median(self._round_latencies_s))
-        return wait_s > max(RESOLUTION_S, _SLOWDOWN * usual_s)
+        return max(RESOLUTION_S, _SLOWDOWN * usual_s)
 
 
 def _median(latencies_s: Collection[float]) -> float:

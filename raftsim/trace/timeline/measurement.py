@@ -31,14 +31,14 @@ class Intervention:
 def measure(
     leadership: Leadership | None,
     interventions: Sequence[Intervention],
-    writes: Sequence[TimedRequest],
+    requests: Sequence[TimedRequest],
     end_s: float,
 ) -> Figures:
     """Return the figures from time 0 to `end_s`. `leadership` is None if the servers couldn't be observed.
 
-    `interventions` must be in time order.
+    `interventions` must be in time order. `requests` are those of the clients that write.
     """
-    unmeasured = Figures(end_s, acknowledged_writes=sum(write.ended == OK for write in writes))
+    unmeasured = Figures(end_s, acknowledged_writes=sum(each.is_write and each.ended == OK for each in requests))
     if leadership is None:
         return unmeasured
     periods = sorted(
@@ -55,7 +55,7 @@ def measure(
         first_leader_s=first_leader_s,
         outages=outages,
         precision_s=max(leadership.resolution_s, *errors_s),
-        write_stall=longest_stall(writes, first_leader_s, end_s, [(gap.start_s, gap.end_s) for gap in outages]),
+        write_stall=longest_stall(requests, first_leader_s, end_s, [(gap.start_s, gap.end_s) for gap in outages]),
         elections=leadership.elections,
     )
 
@@ -69,7 +69,7 @@ def _outages(periods: Sequence[WorkingPeriod], interventions: Sequence[Intervent
         if last.is_open:
             return
         if period.start.latest_s > last.end.earliest_s:
-            yield _outage(last, _narrowed(period.start, repairs), period.leader, faults)
+            yield _outage(last, _cause_time(period.start, repairs) or period.start, period.leader, faults)
         if period.is_open or period.end.earliest_s >= last.end.earliest_s:
             last = period
     if not last.is_open and last.end.earliest_s <= end_s:
@@ -78,34 +78,29 @@ def _outages(periods: Sequence[WorkingPeriod], interventions: Sequence[Intervent
 
 def _outage(before: WorkingPeriod, end: Window, next_leader: str | None, faults: Sequence[Intervention]) -> Outage:
     unproven = Window(before.end.earliest_s, min(before.end.latest_s, end.latest_s))
-    start = _narrowed(unproven, faults)
+    vulnerable = Window(unproven.earliest_s, min(before.end.latest_s + before.grace_s, end.latest_s))
+    start = _cause_time(vulnerable, faults) or unproven
     start_s = _middle(start)
-    end_s = max(start_s, _middle(end))
-    precision_s = (start.latest_s - start_s) + (end.latest_s - _middle(end))
-    return Outage(
-        start_s,
-        end_s - start_s,
-        precision_s,
-        _fault_before(unproven, before.leader, faults),
-        before.leader,
-        next_leader,
-    )
+    start_error_s = max(start.latest_s - start_s, start_s - unproven.latest_s)
+    precision_s = start_error_s + (end.latest_s - _middle(end))
+    fault = _last_fault(vulnerable, before.leader, faults)
+    return Outage(start_s, max(0.0, _middle(end) - start_s), precision_s, fault, before.leader, next_leader)
 
 
-def _narrowed(window: Window, causes: Sequence[Intervention]) -> Window:
-    """Narrow the time of a change to that of its possible causes, if any of them happened in the window."""
-    inside = [cause.when for cause in causes if _overlaps(cause.when, window)]
+def _cause_time(window: Window, interventions: Sequence[Intervention]) -> Window | None:
+    """Return the part of the window in which something was done to the cluster, or None if nothing was."""
+    inside = [each.when for each in interventions if _overlaps(each.when, window)]
     if not inside:
-        return window
+        return None
     latest_s = max(when.latest_s for when in inside)
     return Window(max(window.earliest_s, inside[0].earliest_s), min(window.latest_s, latest_s))
 
 
-def _fault_before(start: Window, leader: str, faults: Sequence[Intervention]) -> InjectedFault | None:
-    """Return the last fault before an outage. If several coincide with its start, prefer one on the leader."""
+def _last_fault(start: Window, leader: str, faults: Sequence[Intervention]) -> InjectedFault | None:
+    """Return the last fault before an outage. If several coincide with its start, prefer the first on the leader."""
     earlier = [each for each in faults if each.when.earliest_s <= start.latest_s]
     on_leader = [each for each in earlier if each.fault and each.fault.server == leader and _overlaps(each.when, start)]
-    return (on_leader or earlier)[-1].fault if earlier else None
+    return (on_leader[:1] or earlier)[-1].fault if earlier else None
 
 
 def _overlaps(first: Window, second: Window) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from math import inf
@@ -20,6 +21,10 @@ class TimedRequest:
     called_s: float
     returned_s: float | None = None
     ended: str = UNKNOWN
+
+    @property
+    def is_write(self) -> bool:
+        return self.function not in READS
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,17 +51,20 @@ class WriteStall:
 
 
 def longest_stall(
-    writes: Sequence[TimedRequest], start_s: float, end_s: float, outages: Sequence[tuple[float, float]]
+    requests: Sequence[TimedRequest], start_s: float, end_s: float, outages: Sequence[tuple[float, float]]
 ) -> WriteStall | None:
     """Return the longest stall after `start_s`, or None if no write was waiting then.
 
     A client that sends nothing isn't waiting. But once a write has failed during an outage, the stall continues until
-    that outage ends, because a retry would have failed too. `outages` has their start and end times.
+    that outage ends, because a retry would have failed too. A read that an outage holds up also keeps its client from
+    writing. `outages` has their start and end times, in order.
     """
+    writes = [request for request in requests if request.is_write]
     successes = sorted(write.returned_s for write in writes if write.ended == OK and write.returned_s is not None)
+    held_up = [read for read in requests if not read.is_write and _outage_during(read, outages)]
     stalls = []
     position = 0
-    for since_s, until_s in _waiting_periods(writes, end_s, outages):
+    for since_s, until_s in _waiting_periods(writes + held_up, end_s, outages):
         if until_s <= start_s:
             continue
         previous_s = max(since_s, start_s)
@@ -83,10 +91,16 @@ def _waiting_periods(
             yield since_s, until_s
             since_s = write.called_s
         ended_s = end_s if write.returned_s is None else write.returned_s
-        if write.ended != OK:
-            ended_s = next((to_s for from_s, to_s in outages if from_s <= ended_s <= to_s), ended_s)
+        if write.ended != OK and (outage := _outage_during(write, outages)):
+            ended_s = max(ended_s, outage[1])
         until_s = max(until_s, ended_s)
     yield since_s, until_s
+
+
+def _outage_during(request: TimedRequest, outages: Sequence[tuple[float, float]]) -> tuple[float, float] | None:
+    """Return the last outage that overlaps a request."""
+    started = bisect_right(outages, (inf if request.returned_s is None else request.returned_s, inf))
+    return outages[started - 1] if started and outages[started - 1][1] >= request.called_s else None
 
 
 def longest_write_stall(clients: Mapping[str, Sequence[TimedRequest]], end_s: float) -> WriteStall | None:

@@ -1,0 +1,190 @@
+"""A run's figures follow the manual's definitions on both tiers, on live servers, in traces, and in the fixtures."""
+
+import json
+import time
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.scenario import Cluster
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.record_replay import run_traced
+from raftsim.scenario.runner import run_simulated
+from raftsim.trace.file import TraceReader
+from raftsim.trace.timeline.figures_text import summary
+from raftsim.trace.timeline.read_figures import TraceFigures
+
+FOLLOWERS = "[follower:1, follower:2]"
+CLIENTS = "clients: [{name: app, count: 2, rate: 200/s}]"
+ALWAYS = "There was always a leader after the first election."
+tiers = pytest.mark.parametrize("tier", ["protocol", "agent"])
+
+
+def scenario_of(steps, head="", tier="protocol"):
+    text = f"name: figures\ntier: {tier}\n{head}\nsteps: [{{until: {{leader: one}}}}, {{run: 330ms}}, {steps}]\n"
+    return parse(text, "figures.yaml")
+
+
+def run(steps, head="", tier="protocol", seed=1):
+    """Return the figures, and the time of the first of these steps."""
+    report = run_simulated(scenario_of(steps, head, tier), seed, lambda _: None, digested=False)
+    assert report.verdict == "pass", report.reason
+    return report.figures, report.step_starts[2][1]
+
+
+@tiers
+@pytest.mark.parametrize("head", ["", CLIENTS], ids=["idle", "busy"])
+@pytest.mark.parametrize(
+    ("step", "name"),
+    [
+        ("{crash: leader}", "crash"),
+        ("{isolate: leader}", "isolate"),
+        ("{pause: leader}", "pause"),
+        (f"{{link: {{from: {FOLLOWERS}, to: leader, cut: true}}}}", "cut"),
+    ],
+)
+def test_failover_counts_from_the_fault(step, name, head, tier):
+    figures, fault_s = run(f"{step}, {{run: 3s}}", head, tier)
+    [outage] = figures.outages
+    assert outage.start_s == pytest.approx(fault_s)
+    assert (outage.fault.name, outage.fault.at_s) == (name, fault_s)
+    assert outage.next_leader not in (None, outage.old_leader)
+    assert (figures.no_leader_s, figures.elections) == (outage.length_s, 2)
+
+
+@tiers
+def test_lost_quorum_lasts_until_the_end(tier):
+    figures, fault_s = run(f"{{crash: {FOLLOWERS}}}, {{run: 400ms}}", tier=tier)  # The leader hasn't stepped down yet.
+    [outage] = figures.outages
+    assert (outage.start_s, outage.end_s, outage.ended) == (fault_s, pytest.approx(figures.end_s), False)
+
+
+@tiers
+@pytest.mark.parametrize("servers", ["leader", FOLLOWERS])
+def test_stalled_disks_are_an_outage_without_an_election(servers, tier):
+    figures, _ = run(f"{{disk: {{node: {servers}, stall: 400ms}}}}, {{put: 1}}", tier=tier)
+    [outage] = figures.outages
+    assert (outage.fault.name, outage.next_leader, figures.elections) == ("stall", outage.old_leader, 1)
+    assert outage.length_s == pytest.approx(0.4, abs=0.01)
+    assert figures.write_stall_s == pytest.approx(0.4, abs=0.01)
+
+
+def test_leader_whose_configuration_is_in_a_snapshot_needs_a_quorum():
+    restart = "{put: 40}, {crash: all}, {restart: all}, {until: {leader: one}}, {run: 300ms}"
+    figures, _ = run(f"{restart}, {{isolate: leader}}, {{run: 400ms}}", "cluster: {snapshot: {threshold: 10}}")
+    assert [outage.fault.name for outage in figures.outages] == ["crash", "isolate"]
+
+
+def test_failed_transfer_blocks_writes():
+    figures, _ = run("{pause: follower, as: away}, {attempt: {transfer: away}}, {run: 500ms}")
+    [outage] = figures.outages
+    assert (outage.fault.name, figures.elections) == ("transfer", 1)
+    assert outage.length_s >= 0.5
+
+
+@tiers
+@pytest.mark.parametrize(
+    ("steps", "head"),
+    [
+        ("{run: 1s}", CLIENTS),
+        ("{isolate: follower}, {run: 2s}", ""),
+        ("{run: 1s}, {put: 3}, {run: 1s}", "cluster: {nodes: 1}"),
+        ("{run: 1s}, {put: 3}, {run: 1s}", "network: {delay: [70ms, 90ms]}"),
+        ("{clock: {node: leader, rate: 0.4}}, {run: 2s}", ""),
+    ],
+    ids=["startup", "follower", "single server", "slow network", "slow clock"],
+)
+def test_working_leader_has_no_outage(steps, head, tier):
+    figures, _ = run(steps, head, tier)
+    assert (figures.outages, figures.no_leader_s) == ((), 0.0)
+    assert summary(figures).startswith(ALWAYS[:-1])
+    assert (figures.write_stall_s or 0.0) < 0.4  # The first election takes longer.
+
+
+def test_stall_does_not_include_the_idle_time_after_an_outage():
+    steps = "{isolate: leader, as: old}, {attempt: {write: {a: b}}, via: old, within: 3s}, {run: 9s}"
+    figures, _ = run(f"{steps}, {{put: 1}}")
+    assert 0.5 < figures.write_stall_s < 3.1
+    assert figures.write_stall.ended
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_client_that_is_stuck_in_a_read_is_stalled(seed):
+    figures, _ = run("{isolate: leader}, {run: 3s}", "clients: [{name: app, count: 1, rate: 200/s}]", seed=seed)
+    assert figures.write_stall_s > figures.no_leader_s - 0.1
+
+
+def test_unmeasured_figures_are_null(capsys, tmp_path):
+    (tmp_path / "early.yaml").write_text("name: early\nsteps: [{run: 100ms}]")
+    assert main(["run", str(tmp_path / "early.yaml"), "-json"]) == 0
+    early = json.loads(capsys.readouterr().out)["figures"]
+    assert {early[key] for key in ("first_leader_s", "no_leader_s", "outages", "precision_s", "write_stall_s")} == {
+        None
+    }
+    assert main(["run", "-do=until leader=one; crash leader; run 2s", "-json"]) == 0
+    idle = json.loads(capsys.readouterr().out)["figures"]
+    assert (idle["write_stall_s"], idle["write_stall"]) == (None, None)
+    assert [outage["fault"]["name"] for outage in idle["outages"]] == ["crash"]
+
+
+@tiers
+def test_trace_has_the_same_outages(tier, tmp_path):
+    steps = "{isolate: leader}, {run: 2s}, {heal: all}, {run: 1s}, {pause: leader}, {run: 2s}"
+    path = str(tmp_path / "trace.jsonl")
+    expected = run_traced(scenario_of(steps, tier=tier), 1, lambda _: None, path).figures
+    traced = TraceFigures()
+    with TraceReader(path) as reader:
+        for record in reader:
+            traced.note(record)
+    outages = traced.result(expected.end_s).outages
+    assert len(outages) == 2
+    assert [(each.start_s, each.length_s) for each in outages] == [(e.start_s, e.length_s) for e in expected.outages]
+
+
+def outage_after(figures, name):
+    """A busy machine can add real outages, so find the one with a change of leader."""
+    return next(
+        each
+        for each in figures.outages
+        if each.fault and each.fault.name == name and each.next_leader != each.old_leader
+    )
+
+
+@pytest.mark.live
+@pytest.mark.parametrize("fault", ["isolate", "wipe", "stop"])
+def test_live_failover_is_measured_without_polling(fault):
+    with Cluster.launch(on="live") as cluster:
+        cluster.wait_for_leader()
+        old = getattr(cluster, fault)("leader")
+        injected_s = cluster.now
+        time.sleep(1.5)  # Nothing polls the servers in the meantime.
+        cluster.wait_for_leader(other_than=old)
+        figures = cluster.figures()
+    outage = outage_after(figures, fault)
+    assert outage.old_leader == old
+    assert outage.start_s <= injected_s + outage.precision_s
+    assert outage.precision_s <= 0.1
+
+
+@pytest.mark.live
+@pytest.mark.parametrize(
+    "in_process", [pytest.param(each, marks=pytest.mark.raftsim(in_process=each)) for each in (False, True)]
+)
+def test_live_fixture(raftsim_cluster, in_process):
+    old = raftsim_cluster.kill("leader")
+    new = raftsim_cluster.wait_for_leader(other_than=old)
+    assert raftsim_cluster.figures().write_stall is None
+    assert raftsim_cluster.write("a", "b").ok
+    figures = raftsim_cluster.figures()
+    outage = outage_after(figures, "crash")
+    assert (outage.old_leader, outage.next_leader, figures.acknowledged_writes) == (old, new, 1)
+    assert 0 <= outage.start_s < outage.end_s <= raftsim_cluster.now
+
+
+async def test_virtual_fixture(virtual_cluster):
+    await virtual_cluster.wait_for_leader()
+    start_s = virtual_cluster.now
+    old = virtual_cluster.isolate("leader")
+    new = await virtual_cluster.wait_for_leader(other_than=old)
+    [outage] = virtual_cluster.figures().outages
+    assert (outage.start_s, str(outage.fault), outage.next_leader) == (start_s, f"isolate {old}", new)
