@@ -121,7 +121,7 @@ def test_unmeasured_figures_are_null(capsys, tmp_path):
     assert {early[key] for key in ("first_leader_s", "no_leader_s", "outages", "precision_s", "write_stall_s")} == {
         None
     }
-    assert main(["run", "-do=until leader=one; crash leader; run 2s", "-json"]) == 0
+    assert main(["run", "-do=crash leader", "-do=run 2s", "-json"]) == 0
     idle = json.loads(capsys.readouterr().out)["figures"]
     assert (idle["write_stall_s"], idle["write_stall"]) == (None, None)
     assert [outage["fault"]["name"] for outage in idle["outages"]] == ["crash"]
@@ -168,9 +168,9 @@ def test_live_failover_is_measured_without_polling(fault):
 
 @pytest.mark.live
 @pytest.mark.parametrize(
-    "in_process", [pytest.param(each, marks=pytest.mark.raftsim(in_process=each)) for each in (False, True)]
+    "_in_process", [pytest.param(each, marks=pytest.mark.raftsim(in_process=each)) for each in (False, True)]
 )
-def test_live_fixture(raftsim_cluster, in_process):
+def test_live_fixture(raftsim_cluster, _in_process):
     old = raftsim_cluster.kill("leader")
     new = raftsim_cluster.wait_for_leader(other_than=old)
     assert raftsim_cluster.figures().write_stall is None
