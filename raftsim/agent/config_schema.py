@@ -129,6 +129,7 @@ KEYS: Final[dict[str, Key]] = {
     "raftsim.election_timeout_max": Key(checks.duration, default="1s"),
     "raftsim.heartbeat_interval": Key(checks.duration, default="100ms"),
     "raftsim.fast_failover": Key(checks.boolean, default=True),
+    "raftsim.fast_first_election": Key(checks.boolean, default=False),
     "raftsim.pre_vote": Key(checks.boolean, default=True),
     "raftsim.check_quorum": Key(checks.boolean, default=True),
     "raftsim.lease_reads": Key(checks.boolean, default=False),

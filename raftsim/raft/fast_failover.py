@@ -9,12 +9,15 @@ campaign simultaneously. Randomness can't break that tie without knowing the net
 instead: a server that grants a pre-vote yields the election to the sender (`yield_to`). If the vote still splits, the
 retry delay doubles with each attempt until it exceeds the regular election timeout.
 
+A new cluster has no leader to wait for either, so it can elect its first leader in the same way.
+
 A leader that gives up its vote names its successor instead (`hand_over`). This can't break a lease, because the leader
 steps down in the same turn, and has no lease anyway if fast failover is on.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
 from raftsim.raft.messages import TimeoutNow, Vote
@@ -31,6 +34,16 @@ def on_leader_exit(raft: RaftState, now: float) -> None:
     raft.leader_exited = True
     raft.failover_attempts = 0
     _campaign_by(raft, now + raft.rng.uniform(0, raft.settings.failover_delay_max_s))
+
+
+def on_initial_servers_met(raft: RaftState, ids: Iterable[str], now: float) -> None:
+    """Stop waiting for these initial servers. After the last one, schedule an early first election."""
+    awaited = raft.bootstrap.awaited
+    was_waiting = bool(awaited)
+    awaited.difference_update(ids)
+    is_early = raft.settings.fast_first_election and raft.settings.fails_over_fast
+    if is_early and was_waiting and not awaited and raft.term == 0:
+        on_leader_exit(raft, now)
 
 
 def count_attempt(raft: RaftState) -> None:

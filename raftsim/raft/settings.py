@@ -33,6 +33,8 @@ class Settings:
     max_uncommitted_bytes: int = 64 << 20
     # Before changing the voters, wait until the new quorum has replied to a new heartbeat. hashicorp/raft doesn't.
     confirm_changes: bool = True
+    # Agents turn this on by default. Scenarios leave it off, because their steps may act before the first election.
+    fast_first_election: bool = False  # also use fast failover once a new cluster's servers have all connected
 
     def __post_init__(self) -> None:
         for setting in fields(self):
