@@ -21,6 +21,16 @@ def links_around(group: Collection[str], names: Collection[str]) -> LinkSet:
     return {(src, dst) for src, dst in permutations(names, 2) if (src in group) != (dst in group)}
 
 
+def is_partial(names: Collection[str], cuts: Collection[Link]) -> bool:
+    """Return whether some server is still connected to both ends of a cut link."""
+    broken = {frozenset(link) for link in cuts}
+    return any(
+        name not in ends and all(frozenset((name, end)) not in broken for end in ends)
+        for ends in broken
+        for name in names
+    )
+
+
 def _halves(names: Sequence[str]) -> LinkSet:
     half = len(names) // 2
     return links_between_groups(names, [names[:half], names[half:]])

@@ -53,6 +53,7 @@ class FailureDetector:
         self.exited: dict[str, float] = {}  # when each member's process was found to have exited, until it reconnects
         self._links: dict[str, tuple[PeerInfo, float]] = {}  # the process that each link last reached, and when
         self._reports: dict[str, tuple[tuple[str, ...], float]] = {}  # each member's last `Ping.silent`, and its time
+        self._has_pinged = False
 
     def link_opened(self, info: PeerInfo, now: float) -> None:
         """Record that a link to the given server has opened."""
@@ -110,7 +111,9 @@ class FailureDetector:
     def ping(self, network: Network, peers: Mapping[str, str], now: float) -> None:
         """Ping `peers`, which maps IDs to addresses, and forget contacts older than SILENCE_S."""
         self.heard = {id: last for id, last in self.heard.items() if now - last <= SILENCE_S}
-        silent = tuple([id for id in peers if id not in self.heard][:MAX_SEEN])
+        # If a simulation starts the pings late, the followers have had no reason to contact each other yet.
+        silent = tuple([id for id in peers if id not in self.heard][:MAX_SEEN]) if self._has_pinged else ()
+        self._has_pinged = True
         for id in peers:
             network.send(Ping(self._own_info.id, id, silent=silent))
         self.roster.send_updates(network, peers)

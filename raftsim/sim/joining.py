@@ -4,26 +4,32 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from typing import Final
 
 from raftsim.network.addresses import RPC_PORT, host_of
+from raftsim.server.history import peer_conflict
 from raftsim.server.requests import OK, ContactServers, Join, Outcome, Request, join_failure
 from raftsim.sim.host import Host
 from raftsim.sim.network import Network
 from raftsim.sim.simulation import PendingOutcome
 
 Submit = Callable[[str, Request, Callable[[Outcome], None]], object]
+After = Callable[[float, Callable[[], None]], object]
+
+_RETRY_INTERVAL_S: Final = 30.0  # an agent's default `retry_interval`
 
 
 class Contacts:
     """The simulated counterpart of agent/joining.py, which handles `ContactServers` requests.
 
-    `submit` sends a request to a server, identified by name.
+    `submit` sends a request to a server, identified by name. `after` calls a function after a delay.
     """
 
-    def __init__(self, hosts: Mapping[str, Host], network: Network, submit: Submit) -> None:
+    def __init__(self, hosts: Mapping[str, Host], network: Network, submit: Submit, after: After) -> None:
         self._hosts = hosts
         self._network = network
         self._submit = submit
+        self._after = after
 
     def contact(self, pending: PendingOutcome) -> None:
         """Contact each address in the request, one at a time."""
@@ -59,14 +65,51 @@ class Contacts:
             done("")
         elif peer.paused or not self._network.cuts.isdisjoint(((host.id, peer.id), (peer.id, host.id))):
             done(f"failed to join {target}: timed out")
+        elif conflict := _conflict(host, peer):
+            done(f"{target}: {conflict}")
         else:
             self._network.learn_addresses(host, {peer.id: address})
             # If the peer isn't in a cluster yet, it's waiting to be added, so `host` adds it instead.
-            adds_peer = not peer.node.raft.config.servers or (host.node and host.node.standing.adds(peer.id))
+            adds_peer = _is_new(peer) or (host.node and host.node.standing.adds(peer.id))
             member, joining = (host, peer) if adds_peer else (peer, host)
             request = Join(joining.id, joining.info.address)
+            keeps_asking = joining is host and _is_new(host)
 
             def on_done(outcome: Outcome) -> None:
-                done("" if outcome.kind == OK else f"{target}: {join_failure(outcome)}")
+                if outcome.kind == OK:
+                    done("")
+                elif keeps_asking:
+                    done("")  # A new agent only reports that it reached the cluster, and then asks until it's added.
+                    self._retry(host, target)
+                else:
+                    done(f"{target}: {join_failure(outcome)}")
 
             self._submit(member.name, request, on_done)
+
+    def _retry(self, host: Host, target: str) -> None:
+        incarnation = host.incarnation
+
+        def on_done(error: str) -> None:
+            if error:
+                self._retry(host, target)
+
+        def join_again() -> None:
+            node = host.node
+            if node is None or host.incarnation != incarnation:
+                return
+            if not node.standing.can_add and node.raft.config.removal(host.id) is None:
+                self._join(host, target, on_done)
+
+        self._after(_RETRY_INTERVAL_S, lambda: host.run_external(join_again))
+
+
+def _conflict(host: Host, peer: Host) -> str:
+    """Return why the two servers' data keeps them from forming a cluster, or "" if it doesn't."""
+    if _is_new(host) or _is_new(peer):
+        return ""
+    return peer_conflict(peer.info.name, peer.cluster_id, peer.history, host.cluster_id, host.history)
+
+
+def _is_new(host: Host) -> bool:
+    """Return whether the server is running, and has never been in a cluster."""
+    return host.node is not None and not host.node.raft.config.servers

@@ -16,6 +16,7 @@ from raftsim.check.all_checkers import Checkers
 from raftsim.check.expected_state import Limits
 from raftsim.check.violation import Violation
 from raftsim.faults.fault import EffectCount
+from raftsim.faults.partition_shapes import is_partial
 from raftsim.faults.table import FaultTable
 from raftsim.machine.base import Listener, Machine
 from raftsim.machine.standard import standard_machine
@@ -114,7 +115,7 @@ class World(Simulation[Host]):
         self._machine = machine
         self._pings_since: float | None = None
         self._timers: dict[tuple[str, float], float] = {}  # start times, keyed by server and deadline
-        self._contacts = Contacts(self.hosts, self.network, super().submit)
+        self._contacts = Contacts(self.hosts, self.network, super().submit, self.after)
         self.initial_names = self.names
         self._genesis = initial(Server(info.id, info.address) for info in map(self._members.add, self.names))
         self.cluster_id = new_cluster_id(self._genesis.servers, str(Random(f"{seed}/cluster ID").getrandbits(64)))
@@ -183,12 +184,15 @@ class World(Simulation[Host]):
 
         Returns the same kind of handle as `restore`.
         """
+        # The next round of pings announces it, so that the leader can finish a removal that fails.
+        self.after(Random(f"{self.seed}/pings").uniform(0, PING_INTERVAL_S), self.start_pings)
         return self.submit_all(name, graceful_leave.leave_steps(self.ids[name]))
 
     def start_pings(self) -> float:
         """Make the servers start pinging each other, as live servers do (see server/failure_detector.py).
 
-        Pings change every trace, so they're off by default. Returns the time of the first ping.
+        Pings slow down every run, so they otherwise start only when a result depends on them. Returns the time of the
+        first ping.
         """
         if self._pings_since is None:
             self._pings_since = self.now
@@ -268,6 +272,19 @@ class World(Simulation[Host]):
         self.names += (name,)
         self._set_up(name, self._new_store(name))
         self.start(name)
+
+    def cut_links(self, links: Collection[tuple[str, str]]) -> None:
+        super().cut_links(links)
+        self._ping_if_partial()
+
+    def heal(self, but: Collection[tuple[str, str]] = ()) -> None:
+        super().heal(but)
+        self._ping_if_partial()
+
+    def _ping_if_partial(self) -> None:
+        """Only pings tell a leader that two of its followers can't reach each other, and so can't replace it."""
+        if self._pings_since is None and is_partial(self.ids.values(), self.network.cuts):
+            self.start_pings()
 
     def wipe(self, name: str) -> EffectCount:
         """Erase a server's disk, killing the server first if it's up. It can then be restarted under the same name."""
