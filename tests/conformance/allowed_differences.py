@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from raftsim.faults.catalog import FAULTS
 from raftsim.faults.fault import Needs
-from tests.conformance.implementations import LIVE, PROTOCOL, UNSUPPORTED, VIRTUAL
+from tests.conformance.implementations import AGENT, LIVE, PROTOCOL, UNSUPPORTED, VIRTUAL
 
 
 class Difference(NamedTuple):
@@ -57,3 +57,15 @@ ALLOWED = (
         has=UNSUPPORTED,
     ),
 )
+
+
+def may_be_caused_by_tcp(cuts, difference):
+    """Return whether the tiers may differ in this way, provided that they agree once the agents' cuts drop messages.
+
+    In the protocol tier and on live servers, a cut drops messages while the connections stay open. In the agent tier,
+    it drops TCP segments, so connections time out. No protocol tier could match both.
+    """
+    if any((dst, src) not in cuts for src, dst in cuts):
+        return True  # Acknowledgments are lost, so the other direction also fails. That makes it a different partition.
+    # A server refuses a request that it would otherwise have forwarded into the cut.
+    return difference in (f"{AGENT}: response: 500 refused", f"{PROTOCOL}: response: 500 unknown")
