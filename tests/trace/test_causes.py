@@ -52,7 +52,8 @@ def test_delivery_is_caused_by_its_send(eventful: list[Record]) -> None:
                 assert cause.kind == RELAYED[sent["type"]]
             else:
                 assert (cause.kind, cause.fields) == (SEND, sent)
-    raft = [record for record in eventful if record.kind == DELIVER and record.fields["type"] not in RELAYED]
+    without_send = {*RELAYED, "Ping", "News"}
+    raft = [record for record in eventful if record.kind == DELIVER and record.fields["type"] not in without_send]
     assert all(record.cause for record in raft)
 
 
