@@ -60,6 +60,11 @@ class Fault(ABC, Generic[World_contra]):
             cls.family = cls
 
     @property
+    def label(self) -> str:
+        """The name under which the user asked for the fault."""
+        return self.name
+
+    @property
     def location(self) -> str:
         """The server whose state the fault changes, or "" for the network."""
         return ""

@@ -159,7 +159,7 @@ class FaultMethods(ABC):
         all_groups = [sorted(group) for group in (*listed, set(self.names).difference(*listed)) if group]
         hosts = sorted(set(self.names).union(*listed))
         replaced = self._table.of(Cut)
-        self._inject(CutLinks(frozenset(links_between_groups(hosts, all_groups))))
+        self._inject(CutLinks(frozenset(links_between_groups(hosts, all_groups)), is_partition=True))
         self._table.clear(replaced)  # This comes second, so that no message slips through in between.
         self._record("partition " + " | ".join(map(" ".join, all_groups)))
 

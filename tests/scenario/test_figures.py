@@ -40,6 +40,7 @@ def run(steps, head="", tier="protocol", seed=1):
         ("{crash: leader}", "crash"),
         ("{isolate: leader}", "isolate"),
         ("{pause: leader}", "pause"),
+        (f"{{partition: [[leader], {FOLLOWERS}]}}", "partition"),
         (f"{{link: {{from: {FOLLOWERS}, to: leader, cut: true}}}}", "cut"),
     ],
 )
@@ -114,6 +115,13 @@ def test_client_that_is_stuck_in_a_read_is_stalled(seed):
     assert figures.write_stall_s > figures.no_leader_s - 0.1
 
 
+def test_stall_continues_while_clients_keep_failing():
+    clients = "clients: [{name: app, count: 1, rate: 20/s, sticky: leader}]"
+    figures, _ = run("{crash: leader}, {run: 20s}, {restart: all}, {run: 2s}", clients)
+    assert figures.no_leader_s < 1
+    assert figures.write_stall_s > 15
+
+
 def test_unmeasured_figures_are_null(capsys, tmp_path):
     (tmp_path / "early.yaml").write_text("name: early\nsteps: [{run: 100ms}]")
     assert main(["run", str(tmp_path / "early.yaml"), "-json"]) == 0
@@ -141,6 +149,15 @@ def test_trace_has_the_same_outages(tier, tmp_path):
     assert [(each.start_s, each.length_s) for each in outages] == [(e.start_s, e.length_s) for e in expected.outages]
 
 
+@tiers
+def test_figures_outlast_the_cluster(tier):
+    with Cluster.launch(tier=tier, clients=[{"name": "app"}]) as cluster:
+        cluster.wait_for_leader()
+        cluster.wait_for_leader(other_than=cluster.kill("leader"))
+        cluster.run("1s")
+    assert [outage.fault.name for outage in cluster.figures().outages] == ["crash"]
+
+
 def outage_after(figures, name):
     """A busy machine can add real outages, so find the one with a change of leader."""
     return next(
@@ -159,8 +176,7 @@ def test_live_failover_is_measured_without_polling(fault):
         injected_s = cluster.now
         time.sleep(1.5)  # Nothing polls the servers in the meantime.
         cluster.wait_for_leader(other_than=old)
-        figures = cluster.figures()
-    outage = outage_after(figures, fault)
+    outage = outage_after(cluster.figures(), fault)
     assert outage.old_leader == old
     assert outage.start_s <= injected_s + outage.precision_s
     assert outage.precision_s <= 0.1

@@ -19,6 +19,7 @@ from raftsim.scenario.titles import title
 from raftsim.scenario.verdicts import LABELS, WORST_FIRST
 from raftsim.trace.timeline.figures import Outage
 from raftsim.trace.timeline.figures_text import outage_text, precision_text
+from raftsim.trace.timeline.leader_watch import RESOLUTION_S
 
 SKIP: Final = "SKIP"
 _TIME_MARGIN: Final = " " * 12
@@ -68,7 +69,8 @@ def ending(report: Report, replay: str) -> list[str]:
     """Return the run's outages and a one-sentence summary, followed by the verdict lines."""
     if not report.story:
         return verdict_lines(report, replay)
-    precision = precision_text(report.figures) if report.virtual_s is None else ""
+    is_coarse = (report.figures.precision_s or 0.0) > RESOLUTION_S
+    precision = precision_text(report.figures) if report.virtual_s is None or is_coarse else ""
     story = wrapped(f"{report.story} {precision}".rstrip())
     return [*_outage_lines(report.figures.outages or ()), story, *verdict_lines(report, replay)]
 

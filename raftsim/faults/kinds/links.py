@@ -114,6 +114,11 @@ class CutLinks(Cut):
     in_background = False
 
     targets: frozenset[Link]
+    is_partition: bool = field(default=False, compare=False, repr=False)
+
+    @property
+    def label(self) -> str:
+        return Partition.name if self.is_partition else self.name
 
     def links(self, _names: Sequence[str], /) -> Collection[Link]:
         return self.targets

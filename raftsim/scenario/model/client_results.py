@@ -10,6 +10,7 @@ from math import inf
 
 from raftsim.check import Operation
 from raftsim.scenario.model.target import ClientRun
+from raftsim.server.requests import OK
 from raftsim.trace.timeline.write_stalls import TimedRequest
 
 
@@ -69,8 +70,7 @@ class ClientGroupResults:
 
     def writers_requests(self) -> list[TimedRequest]:
         """Return the times and the outcome of every call, or nothing if the group has only read."""
-        requests = [request for run in self._runs for request in run.requests()]
-        return requests if any(request.is_write for request in requests) else []
+        return [request for run in self._runs for request in _as_waiting_writers(run.requests())]
 
     def acked(self, since: float) -> int:
         """Return the number of acknowledged operations that started after `since`."""
@@ -121,3 +121,22 @@ class ClientGroupResults:
                     cutoff = min(now, max(stopped, abandoned))
                     durations.append(min([*response_times[next_index : next_index + 1], cutoff]) - called)
         return sorted(durations)
+
+
+def _as_waiting_writers(requests: list[TimedRequest]) -> list[TimedRequest]:
+    """Return the requests of clients that keep trying, or nothing if they have only read.
+
+    Any failed request keeps its client from writing: a write until the next write, and a read until the next request.
+    """
+    request_times = sorted(request.called_s for request in requests)
+    write_times = sorted(request.called_s for request in requests if request.is_write)
+
+    def as_wait(request: TimedRequest) -> TimedRequest:
+        if request.ended == OK or request.returned_s is None:
+            return request
+        times = write_times if request.is_write else request_times
+        following = bisect_left(times, request.returned_s)
+        until_s = times[following] if following < len(times) else request.returned_s
+        return TimedRequest("write", request.called_s, until_s, request.ended)
+
+    return list(map(as_wait, requests)) if write_times else []

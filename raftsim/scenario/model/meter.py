@@ -67,7 +67,7 @@ class Meter:
         start_s = self._now()
         yield
         server = getattr(fault, "server", "")
-        injected = None if fault is None else InjectedFault(fault.name, server, start_s)
+        injected = None if fault is None else InjectedFault(fault.label, server, start_s)
         self._interventions.append(Intervention(Window(start_s, self._now()), injected))
 
 

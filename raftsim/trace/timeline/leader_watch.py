@@ -116,7 +116,9 @@ class LeaderWatch:
 
     def current(self, now: float) -> WorkingPeriod | None:
         """Return the period that `on_end` hasn't received yet, if there is one."""
-        return self._start and self._period(self._start, Window(now, now), 0.0, is_open=True)
+        if self._start is None:
+            return None
+        return self._period(self._start, Window(now, now), 0.0, is_open=True)
 
     def _wait(self, now: float) -> None:
         if now < self._waiting_since_s:
