@@ -184,7 +184,7 @@ class DiscoveryPort:
         except NoResponse:
             # A server drops its pending queries when it finishes discovery, so one drop isn't a rejection.
             response = await request_discovery(address, request, self._tls, self._key, self._dialer)
-        if response.is_stranger:
+        if response.is_stranger or (indirect and not response.view.cluster_id):
             self._update(partial(self._discovery.not_invited, response.view, address))
         else:
             self._record_view(response.view, address, indirect=indirect)
@@ -274,13 +274,13 @@ class DiscoveryPort:
         self._record_dial(read_hello(payload).info.address)
 
     def _record_request(self, request: DiscoveryRequest) -> None:
-        if request.indirect and request.view.cluster_id:
+        if not request.indirect:
+            met = self._discovery.view.met
+            self._record_view(request.view, "", indirect=False)
+            # The sender may be on the join list under another address, such as its gossip port.
+            self._retry_early |= self._discovery.view.met != met
+        elif request.view.cluster_id:
             self._record_dial(request.view.info.address)
-            return
-        met = self._discovery.view.met
-        self._record_view(request.view, "", indirect=request.indirect)
-        # The sender may be on the join list under another address, such as its gossip port.
-        self._retry_early |= self._discovery.view.met != met
 
     def _record_dial(self, address: str) -> None:
         if self._discovery.dialed_by_member(address):

@@ -111,3 +111,22 @@ def test_old_release_is_told_to_upgrade_if_it_would_receive_a_removal_record(mon
         assert ("upgrade it to 0.5.0" in world.output("n4")) == is_refused
         assert ("upgrade it to 0.5.0" in join(world, leader, world.rpc_address("n4"))["error"]) == is_refused
         assert (world.rpc_address("n4") in peers(world, leader)) != is_refused
+
+
+def test_server_does_not_bootstrap_with_a_stranger_that_it_dialed_before_it_was_wiped():
+    with AgentWorld(config=CONFIG) as world:
+        settle(world)
+        world.crash("n2")
+        world.wipe("n3")
+        without_list = {"server.bootstrap_expect": 2, RETRY_JOIN: None}
+        world.configure("n3", without_list)
+        world.run(2)
+        world.restart("n3")
+        wait_for_output(world, "n3", "but it has no leader")
+        world.wipe("n1")
+        world.configure("n1", without_list)
+        world.restart("n1")
+        world.run(5)
+        assert cluster_id(world, "n1") == cluster_id(world, "n3") == ""
+        assert join(world, "n1", world.rpc_address("n3"))["num_joined"] == 1
+        wait_for(world, lambda: cluster_id(world, "n1") == cluster_id(world, "n3") != "", 5)

@@ -591,3 +591,9 @@ def test_load_balancer_is_tried_again_after_it_led_to_no_cluster(reached: str) -
     server = searched(Discovery(info("c"), 0, ["balancer:1"]))
     server.receive_view(DiscoveryView(info(reached)), "balancer:1")
     assert server.to_try == ["balancer:1"]
+
+
+def test_server_that_an_introduced_one_has_met_needs_no_invitation() -> None:
+    server = Discovery(info("a"), 3, [])
+    server.receive_view(DiscoveryView(info("b"), met=("b:1", "c:1")))
+    assert [server.needs_invitation(address) for address in ("b:1", "c:1", "d:1")] == [False, False, True]
