@@ -1,7 +1,8 @@
 """Record a live leader's working periods in a file, so that a scenario can time failovers without polling.
 
 The file has fixed-size records, and a leader keeps rewriting its last one. So the file is current even if the server is
-killed. It's never synced. Times use `time.monotonic`, which is shared by all processes on a machine.
+killed. It's never synced, and only grows with each election and each outage. Times use `time.monotonic`, which is
+shared by all processes on a machine.
 """
 
 from __future__ import annotations

@@ -122,6 +122,13 @@ def test_stall_continues_while_clients_keep_failing():
     assert figures.write_stall_s > 15
 
 
+@tiers
+@pytest.mark.parametrize("write", ["attempt: {write: {a: b}}", "put: 1, acked: '>= 0'"])
+def test_stall_ends_when_its_client_gives_up(write, tier):
+    figures, _ = run(f"{{pause: follower, as: away}}, {{{write}, via: away, within: 1s}}, {{run: 4s}}", tier=tier)
+    assert figures.write_stall_s == pytest.approx(1.0, abs=0.01)
+
+
 def test_unmeasured_figures_are_null(capsys, tmp_path):
     (tmp_path / "early.yaml").write_text("name: early\nsteps: [{run: 100ms}]")
     assert main(["run", str(tmp_path / "early.yaml"), "-json"]) == 0

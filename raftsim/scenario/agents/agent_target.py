@@ -13,7 +13,7 @@ from raftsim.check.violation import InvariantViolated
 from raftsim.scenario.agents.agent_servers import AgentServers
 from raftsim.scenario.live.server_links import RequestTicket
 from raftsim.scenario.model.client_group import ClientGroup
-from raftsim.scenario.model.meter import Meter
+from raftsim.scenario.model.meter import Done, Meter
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import CallTicket, ClientRun, InvariantBroken, TargetError, Ticket
@@ -152,11 +152,15 @@ class AgentTarget:
         self._world.recorder.record_fault(kind, text)
 
     def submit(self, name: str, request: ClientRequest) -> Ticket:
-        ticket = RequestTicket()
         time_ns = EPOCH_NS + int(self._world.now * 1e9)
         sent = request_of(request, time_ns, self.samples)
-        self.faults.clients.submit(name, sent, self.meter.timed(sent, ticket.end))
-        return ticket
+
+        def send(done: Done) -> Ticket:
+            ticket = RequestTicket(done)
+            self.faults.clients.submit(name, sent, ticket.end)
+            return ticket
+
+        return self.meter.timed(sent, send)
 
     def call(self, name: str, call: Call) -> CallTicket:
         self.meter.note_call(call, self.ids)

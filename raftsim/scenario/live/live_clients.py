@@ -12,7 +12,7 @@ from raftsim.check import Operation
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, ProductNode
 from raftsim.machine.variable_commands import decode_command
-from raftsim.scenario.live.server_links import ServerLinks
+from raftsim.scenario.live.server_links import RequestTicket, ServerLinks
 from raftsim.scenario.model.client_group import ANSWER_TIMEOUT_S, ClientGroup, ServerDirectory
 from raftsim.scenario.model.variable_requests import ITEM
 from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, UNREACHABLE, Command, Outcome, Query
@@ -56,9 +56,11 @@ class LiveClients:
 
         return asyncio.run_coroutine_threadsafe(wrapper(), self._loop).result()
 
-    def request(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
+    def request(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> RequestTicket:
         """Send a request to a server, without retries."""
-        self._loop.call_soon_threadsafe(self._start, name, request, done, REQUEST_S)
+        ticket = RequestTicket(done)
+        self._loop.call_soon_threadsafe(self._start, name, request, ticket.end, REQUEST_S)
+        return ticket
 
     def close(self) -> None:
         """Cancel all requests and close the connections."""

@@ -28,7 +28,6 @@ from raftsim.scenario.live.live_clients import LiveClients
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.on_product import slack_of
 from raftsim.scenario.live.premises import product_config
-from raftsim.scenario.live.server_links import RequestTicket
 from raftsim.scenario.model.client_group import MAX_CLIENTS, ClientGroup
 from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.scenario_model import Scenario
@@ -173,10 +172,8 @@ class LiveTarget:
         """Do nothing, because live servers have no trace."""
 
     def submit(self, name: str, request: ClientRequest) -> Ticket:
-        ticket = RequestTicket()
         sent = request_of(request, time.time_ns(), self.samples)
-        self._live_clients.request(name, sent, self.meter.timed(sent, ticket.end))
-        return ticket
+        return self.meter.timed(sent, lambda done: self._live_clients.request(name, sent, done))
 
     def call(self, name: str, request: Call) -> LiveCall:
         self.meter.note_call(request, self.ids)

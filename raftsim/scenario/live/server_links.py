@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from typing import Final
 
 from raftsim.client.server_connection import Link, LinkLost
@@ -15,11 +16,14 @@ SETTINGS: Final = ClientSettings(answer_timeout_s=40.0)
 
 
 class RequestTicket:
-    """Implements `Ticket`."""
+    """Implements `Ticket`. `done` receives the outcome first."""
 
-    outcome: Outcome | None = None
+    def __init__(self, done: Callable[[Outcome], None]) -> None:
+        self.outcome: Outcome | None = None
+        self._done = done
 
     def end(self, outcome: Outcome) -> None:
+        self._done(outcome)
         self.outcome = outcome
 
 

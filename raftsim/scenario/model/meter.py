@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 from urllib.parse import parse_qsl
 
 from raftsim.faults.fault import AnyFault
@@ -15,6 +15,9 @@ from raftsim.trace.timeline.figures import Figures, InjectedFault
 from raftsim.trace.timeline.leader_watch import Window
 from raftsim.trace.timeline.measurement import Intervention, Leadership, measure
 from raftsim.trace.timeline.write_stalls import TimedRequest
+
+T = TypeVar("T")
+Done = Callable[[Outcome], None]
 
 # The operator's requests that can move the leadership, by path.
 _DISRUPTIVE_CALLS: Final = {
@@ -33,22 +36,28 @@ class Meter:
         self._now = now
         self._leadership = leadership
         self._interventions: list[Intervention] = []
-        self._writes: list[TimedRequest] = []
+        self._writes: list[tuple[object, TimedRequest]] = []  # each with its ticket
         table.timer = self._timing
 
     def figures(self, client_requests: Sequence[TimedRequest] = ()) -> Figures:
         """Return the figures so far, for the steps' writes together with `client_requests`."""
         end_s = self._now()
-        return measure(self._leadership(end_s), self._interventions, [*self._writes, *client_requests], end_s)
+        requests = [*(timing for _, timing in self._writes), *client_requests]
+        return measure(self._leadership(end_s), self._interventions, requests, end_s)
 
-    def timed(
-        self, request: Command | Query, done: Callable[[Outcome], None] | None = None
-    ) -> Callable[[Outcome], None]:
-        """Record that a request is being sent. Return a callback for its outcome, which also calls `done`."""
+    def timed(self, request: Command | Query, send: Callable[[Done], T]) -> T:
+        """Time a request, and return the ticket from `send`, which receives a callback for the outcome."""
         timing = TimedRequest("write", self._now())
+        ticket = send(_Finish(timing, self._now))
         if isinstance(request, Command):
-            self._writes.append(timing)
-        return _Finish(timing, self._now, done)
+            self._writes.append((ticket, timing))
+        return ticket
+
+    def give_up(self, ticket: object) -> None:
+        """Record that no client is waiting for this request anymore."""
+        timing = next((timing for other, timing in reversed(self._writes) if other is ticket), None)
+        if timing is not None and timing.returned_s is None:
+            timing.returned_s = self._now()
 
     def note_fault(self, name: str, server: str = "") -> None:
         """Record a fault that doesn't go through the fault table."""
@@ -74,13 +83,11 @@ class Meter:
 class _Finish:
     """Records a request's outcome. Unlike a closure, it can be part of a pickled simulation."""
 
-    def __init__(self, timing: TimedRequest, now: Callable[[], float], done: Callable[[Outcome], None] | None) -> None:
+    def __init__(self, timing: TimedRequest, now: Callable[[], float]) -> None:
         self._timing = timing
         self._now = now
-        self._done = done
 
     def __call__(self, outcome: Outcome) -> None:
-        self._timing.returned_s = self._now()
-        self._timing.ended = outcome.kind
-        if self._done is not None:
-            self._done(outcome)
+        if self._timing.returned_s is None:  # Otherwise, the client has given up.
+            self._timing.ended = outcome.kind
+            self._timing.returned_s = self._now()

@@ -53,6 +53,8 @@ class AttemptRequest:
         name = context.find(self.via)[0]
         ticket = context.submit(name, self.request)
         await context.wait(lambda _: ticket.outcome is not None, self.within_s)
+        if ticket.outcome is None:
+            context.target.meter.give_up(ticket)
         context.view()  # Raises InvariantBroken if an invariant was violated.
         outcome = ticket.outcome or Outcome(UNKNOWN, reason=f"no response within {self.within_s:g} s")
         return finish_attempt(context, self.request, self._record(context, name, outcome))

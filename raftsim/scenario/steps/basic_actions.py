@@ -248,7 +248,7 @@ class Put:
         first_leader = context.view().leader()
         in_time = await context.wait(lambda _: batch.done, self.within_s)
         if not in_time:
-            batch.give_up()
+            batch.give_up(context.target.meter.give_up)
         counts = batch.counts()
         failure_reasons = f" ({', '.join(sorted(batch.failures))})" if batch.failures else ""
         if shortfall := _shortfall(counts[OK], self.acked, self.count, "write"):

@@ -312,7 +312,7 @@ def _resume_clients(context: RunContext) -> None:
 async def _finish_batches(context: RunContext) -> None:
     if not await context.wait(lambda _: context.batches.done, context.default_within_s):
         for batch in context.batches:
-            batch.give_up()
+            batch.give_up(context.target.meter.give_up)
 
 
 async def _submit_with_retries(context: RunContext, request: WriteVariable | ReadVariable) -> Outcome:

@@ -93,10 +93,11 @@ class Batch:
     def done(self) -> bool:
         return not self._clients
 
-    def give_up(self) -> None:
+    def give_up(self, on_abandoned: Callable[[Ticket], None] = lambda _: None) -> None:
         """Stop sending writes, and record the outcome of any in-flight write as unknown."""
         for client in self._clients:
             if client.outstanding is not None:
+                on_abandoned(client.outstanding[1])
                 self._record(client.outstanding[0], Outcome(UNKNOWN, reason="timed out"))
             for write in client.queue:
                 self._add_result(write.path, write.value, NOT_SENT)

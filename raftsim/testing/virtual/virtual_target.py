@@ -37,4 +37,4 @@ class VirtualTarget(SimTarget):
     def submit(self, name: str, request: ClientRequest) -> Ticket:
         """Send a request whose timestamp matches the program's wall clock."""
         sent = request_of(request, EPOCH_NS + int(self.now() * 1e9))
-        return self._world.submit(name, sent, self.meter.timed(sent))
+        return self.meter.timed(sent, lambda done: self._world.submit(name, sent, done))
