@@ -30,7 +30,7 @@ export function withSent(lease, { type, round }, now) {
 /** Return the lease after a reply arrives in the leader's term. @param {Lease} lease @param {any} message */
 export function withReply(lease, { src, round, incarnation }) {
   const previous = lease.proven[src];
-  if (!(round > (previous?.incarnation === incarnation ? previous.round : 0))) return lease;
+  if (!(round > (previous && previous.incarnation === incarnation ? previous.round : 0))) return lease;
   const startedAt = lease.roundStarts.find((start) => start.round === round)?.at ?? -Infinity;
   return { ...lease, proven: { ...lease.proven, [src]: { round, incarnation, at: startedAt } } };
 }
