@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 from raftsim.base.phrases import counted
@@ -12,7 +13,7 @@ from raftsim.check.client_history.timed_requests import calls_by_client
 from raftsim.report import report_model
 from raftsim.report.client_waits import latencies, longest_waits
 from raftsim.report.report_model import Clients
-from raftsim.trace.timeline.write_stalls import longest_write_stall
+from raftsim.trace.timeline.figures import Figures
 
 NO_VALUE: Final = "nothing"
 MAX_ILLEGAL: Final = 30  # maximum number of operations to show, starting from the last
@@ -31,12 +32,11 @@ def clients(
         return None
     if history_result is None:
         history_result = linearizable([operation for history in histories.values() for operation in history], Map())
-    return Clients(
-        *summarize_result(history_result, None),
-        longest_waits(calls, end_s),
-        latencies(calls),
-        longest_write_stall(calls, end_s),
-    )
+    return Clients(*summarize_result(history_result, None), longest_waits(calls, end_s), latencies(calls))
+
+
+def with_write_stall(results: Clients | None, figures: Figures) -> Clients | None:
+    return results and replace(results, standstill=figures.write_stall)
 
 
 def summarize_result(

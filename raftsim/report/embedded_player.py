@@ -42,6 +42,7 @@ def player(runs: Mapping[int, Run], plan: Sequence[PlanRun] = ()) -> tuple[Html,
             type="application/gzip",
             id=f"trace-{number}",
             data_seen=json.dumps(plain_verdict(run.clients)),
+            data_outages=json.dumps(run.figures.plain()["outages"]),
             data_lecture=run.recording.lecture or None,
             data_plan=json.dumps([asdict(run) for run in plan]) if plan else None,
         )

@@ -6,6 +6,7 @@ from collections import Counter
 
 from raftsim.base.tiers import AGENT, PROTOCOL, Tier
 from raftsim.check.violation import Violation as CheckerViolation
+from raftsim.report.client_results import with_write_stall
 from raftsim.report.read_configurations import Configurations
 from raftsim.report.read_invariants import Evidence
 from raftsim.report.read_scenes import Scenes
@@ -16,17 +17,26 @@ from raftsim.trace.events import COMMIT, DELIVER, DROP, SEND, SYNCED
 from raftsim.trace.file import TraceReader
 from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
+from raftsim.trace.timeline.figures import Figures
 from raftsim.trace.timeline.read_faults import Faults
+from raftsim.trace.timeline.read_figures import TraceFigures
 from raftsim.trace.timeline.read_roles import Roles
 
 
 def read_trace(
-    path: str, violation: CheckerViolation | None, decode: Decode, end_s: float = 0.0, *, tier: Tier = PROTOCOL
+    path: str,
+    violation: CheckerViolation | None,
+    decode: Decode,
+    end_s: float = 0.0,
+    *,
+    tier: Tier = PROTOCOL,
+    figures: Figures | None = None,
 ) -> tuple[Trace, Clients | None]:
     """Read the trace at `path`, and return the report's trace data and client results. Raises BadTrace.
 
     `violation` is the run's first violation. `decode` splits a command into its parts. `end_s` is when the run
-    ended, which can be long after its last event.
+    ended, which can be long after its last event. Pass `figures` if the run measured them, because a trace only has
+    the servers' view of the writes.
     """
     roles = Roles()
     faults = Faults()
@@ -35,7 +45,8 @@ def read_trace(
     evidence = Evidence(violation)
     requests = Requests()
     scenes = Scenes()
-    collectors = (roles, faults, traffic, configurations, evidence, requests, scenes)
+    measured = TraceFigures()
+    collectors = (roles, faults, traffic, configurations, evidence, requests, scenes, measured)
     with TraceReader(path) as trace:
         names = Names(trace.header.servers)
         for record in trace:
@@ -63,8 +74,9 @@ def read_trace(
         scenes=selected_scenes,
         scenes_left_out=omitted,
         is_partial=is_partial,
+        figures=figures or measured.result(end_s, requests.timed()),
     )
-    return trace_model, requests.result(end_s, decode)
+    return trace_model, with_write_stall(requests.result(end_s, decode), trace_model.figures)
 
 
 class _TrafficCounter:

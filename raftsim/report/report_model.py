@@ -11,7 +11,8 @@ from typing import Any
 
 from raftsim import __version__
 from raftsim.base.tiers import PROTOCOL, Tier
-from raftsim.trace.timeline.model import INTERNAL, Election, Span, Timeline
+from raftsim.trace.timeline.figures import Figures
+from raftsim.trace.timeline.model import INTERNAL, Election, Span
 from raftsim.trace.timeline.write_stalls import WriteStall
 
 SCHEMA = "raftsim.report/1"
@@ -191,7 +192,7 @@ class Clients:
 
     `verdict` is the result of the linearizability check: "ok", "violated", "unknown", or "" if the check didn't run.
     `reason` explains the verdict. `illegal` is the shortest non-linearizable history, whose last operation contradicts
-    the others. `standstill` is None if no client wrote anything.
+    the others. `standstill` repeats the write stall from the run's figures.
     """
 
     verdict: str
@@ -293,10 +294,7 @@ class Trace:
     change_results: tuple[ChangeResult, ...] = field(default=(), metadata=INTERNAL, kw_only=True)
     # True for a user's Raft implementation, whose trace only has the events that raftsim can observe.
     is_partial: bool = field(default=False, metadata=INTERNAL)
-
-    @property
-    def timeline(self) -> Timeline:
-        return Timeline(self.servers, self.end_s, self.roles, self.faults, self.elections)
+    figures: Figures = field(default_factory=Figures, metadata=INTERNAL, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -325,12 +323,23 @@ class Run:
     clients: Clients | None
     trace: Trace | None
     recording: Recording | None = None
+    live_figures: Figures = field(default_factory=Figures)
+
+    @property
+    def figures(self) -> Figures:
+        return self.live_figures if self.trace is None else self.trace.figures
 
 
 def document(runs: Sequence[Run]) -> dict[str, Any]:
     """Convert the runs to plain data. Recordings are omitted, because `raftsim run -trace` writes those."""
     plain_runs = [
-        {"facts": _plain(run.facts), "clients": _plain(run.clients), "trace": _plain(run.trace)} for run in runs
+        {
+            "facts": _plain(run.facts),
+            "clients": _plain(run.clients),
+            "trace": _plain(run.trace),
+            "figures": run.figures.plain(),
+        }
+        for run in runs
     ]
     return {"schema": SCHEMA, "runs": plain_runs}
 

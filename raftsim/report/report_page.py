@@ -18,7 +18,8 @@ from raftsim.report.message_diagram import messages
 from raftsim.report.plan_section import PlanRun, plan_section
 from raftsim.report.report_model import Facts, OutputLine, Run
 from raftsim.report.run_diagram import timeline
-from raftsim.report.story import live_summary, omitted_text, opening_s, story, summary
+from raftsim.report.story import live_summary, omitted_text, opening_s, story
+from raftsim.trace.timeline.figures_text import summary
 
 MAX_DRAWN_RUNS: Final = 20  # number of runs above which passing runs don't get message diagrams
 EXPLANATIONS: Final = {
@@ -134,27 +135,26 @@ def _parts(run: Run, *, drawn: bool) -> Iterator[tuple[str, Iterable[Html | None
             "Events",
             (tag("p", "Live runs don't record every event. Run the scenario in virtual time for more detail."),),
         )
-    yield "Statistics", (None if trace is None else parts.statistics(trace, clients), *_run_details(facts))
+    yield "Statistics", (parts.statistics(run.figures, trace), *_run_details(facts))
 
 
 def _verdict(run: Run, title_tag: str) -> Html:
     """Render the verdict and a summary of the downtime."""
     facts = run.facts
     mark = tag("span", sign(facts.verdict), class_="sign", aria_hidden="true")
-    downtime = summary(run.trace, run.clients.standstill if run.clients else None)
     return tag(
         "header",
         tag(title_tag, mark, tag("span", facts.word, class_="word"), " ", facts.name),
         tag("p", _reason(facts), class_="reason") if facts.reason else None,
         tag("p", EXPLANATIONS[facts.verdict]) if facts.verdict in EXPLANATIONS else None,
-        tag("p", downtime, class_="broke") if downtime else None,
+        tag("p", summary(run.figures, duration_text), class_="broke"),
         class_=f"verdict {kind(facts.verdict)}",
     )
 
 
 def _overview(run: Run) -> Iterator[Html]:
     """Render the event summary and the timeline. The wait for the first election is collapsed."""
-    sentences, omitted = live_summary(run.facts) if run.trace is None else story(run.trace)
+    sentences, omitted = live_summary(run.facts, run.figures) if run.trace is None else story(run.trace)
     remainder = tag("li", omitted_text(omitted), class_="aside") if omitted else None
     if sentences:
         yield tag("ol", *map(_sentence, sentences), remainder, class_="told story")
@@ -165,6 +165,7 @@ def _overview(run: Run) -> Iterator[Html]:
             ("append", "leader"),
             ("vote", "candidate"),
             ("fault", "fault"),
+            *([("outage", "no leader")] if run.figures.outages else []),
             ("step", "scenario steps"),
         )
         yield widgets.legend(kinds)

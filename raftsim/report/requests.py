@@ -9,9 +9,9 @@ from raftsim.report.client_results import summarize_result
 from raftsim.report.client_waits import latencies, longest_waits
 from raftsim.report.report_model import Clients
 from raftsim.report.variable_history import BEFORE, client_name, variable_history
-from raftsim.trace.client_history import Decode, HistoryReader, UnsupportedHistory
+from raftsim.trace.client_history import Call, Decode, HistoryReader, UnsupportedHistory
 from raftsim.trace.record import Record
-from raftsim.trace.timeline.write_stalls import TimedRequest, longest_write_stall
+from raftsim.trace.timeline.write_stalls import TimedRequest
 
 MAX_CHECKED_OPERATIONS: Final = 50_000
 
@@ -25,6 +25,9 @@ class Requests:
     def note(self, record: Record) -> None:
         self._reader.note(record)
 
+    def timed(self) -> list[TimedRequest]:
+        return [_timed(call) for call in self._reader.calls]
+
     def result(self, end_s: float, decode: Decode, *, complete: bool = False) -> Clients | None:
         """Return the client results, or None if there were no requests.
 
@@ -36,11 +39,8 @@ class Requests:
             return None
         by_client: dict[str, list[TimedRequest]] = {}
         for call in calls:
-            returned_s = None if call.response is None else call.response.time
-            by_client.setdefault(client_name(call.client), []).append(
-                TimedRequest(call.function, call.request.time, returned_s, call.ended)
-            )
-        timings = longest_waits(by_client, end_s), latencies(by_client), longest_write_stall(by_client, end_s)
+            by_client.setdefault(client_name(call.client), []).append(_timed(call))
+        timings = longest_waits(by_client, end_s), latencies(by_client)
         history_result = self._check(decode, complete=complete)
         if isinstance(history_result, str):
             return Clients("", history_result, (), *timings)
@@ -57,3 +57,8 @@ class Requests:
             return linearizable(variable_history(self._reader.history(decode, complete=complete)), Map())
         except UnsupportedHistory as error:
             return f"not checked: {error}"
+
+
+def _timed(call: Call) -> TimedRequest:
+    returned_s = None if call.response is None else call.response.time
+    return TimedRequest(call.function, call.request.time, returned_s, call.ended)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from math import ceil, floor, log10
 from typing import Final
 
-from raftsim.report.formatting import clock, span_label, span_text, span_title
+from raftsim.report.formatting import clock, duration_text, span_label, span_text, span_title
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import ChangeResult, Facts, Invariant, Trace
 from raftsim.trace.timeline.model import Span
@@ -33,7 +33,8 @@ def timeline(facts: Facts, trace: Trace, from_s: float, to_s: float) -> Html:
 
 
 def _drawing(facts: Facts, trace: Trace, scale: _Scale, size: str) -> Html:
-    lanes_bottom = TOP + LANE * len(trace.servers)
+    outages = _visible(_outage_spans(trace), scale)
+    lanes_bottom = TOP + LANE * len(trace.servers) + (CHANGE_ROW if outages else 0)
     changes = [change for change in trace.change_results if scale.shows(change.time_s)][-CHANGE_ROWS:]
     bottom = lanes_bottom + CHANGE_ROW * len(changes)
     lanes = {name: TOP + LANE * number for number, name in enumerate(trace.servers)}
@@ -43,6 +44,7 @@ def _drawing(facts: Facts, trace: Trace, scale: _Scale, size: str) -> Html:
         "svg",
         *_axis(scale, bottom),
         *_steps(facts, scale, bottom),
+        *_outage_bands(outages, scale, lanes_bottom),
         *(_server(name, scale, top) for name, top in lanes.items()),
         *(_role(span, scale, lanes[span.server]) for span in _visible(trace.roles, scale)),
         *(_fault_box(span, scale, lanes[span.server]) for span in _visible(trace.faults, scale)),
@@ -85,6 +87,27 @@ def _visible(spans: Sequence[Span], scale: _Scale) -> Sequence[Span]:
         return shown
     chosen = sorted(shown, key=lambda span: scale(span.to_s) - scale(span.from_s))[-limit:]
     return sorted(chosen, key=lambda span: span.from_s)
+
+
+def _outage_spans(trace: Trace) -> list[Span]:
+    return [
+        Span("", "no leader", duration_text(outage.length_s), outage.start_s, outage.end_s)
+        for outage in trace.figures.outages or ()
+    ]
+
+
+def _outage_bands(outages: Sequence[Span], scale: _Scale, bottom: float) -> Iterator[Html]:
+    """Shade each outage across all lanes, and label those whose text doesn't run into the previous label."""
+    free_x = 0.0
+    for outage in outages:
+        left, right = scale(outage.from_s), scale(outage.to_s)
+        text = f"{outage.what} for {outage.detail}"
+        yield tag("rect", tag("title", text), **_box(left, TOP, max(1.0, right - left), bottom - TOP, "outage"))
+        half_width = len(text) * BOLD_CHAR_WIDTH / 2
+        x = min(max((left + right) / 2, half_width), scale.width - half_width)
+        if x - half_width >= free_x:
+            free_x = x + half_width
+            yield tag("text", text, x=x, y=bottom - 6, class_="on-outage")
 
 
 def _axis(scale: _Scale, bottom: float) -> Iterator[Html]:

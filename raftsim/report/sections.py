@@ -19,6 +19,8 @@ from raftsim.report.report_model import (
 )
 from raftsim.report.widgets import table, timed_line
 from raftsim.trace.sentences import loss_text
+from raftsim.trace.timeline.figures import Figures
+from raftsim.trace.timeline.figures_text import precision_text
 from raftsim.trace.timeline.model import Election, Span
 
 NOT_RECORDED = "not recorded"
@@ -87,27 +89,36 @@ def elections(trace: Trace) -> Html:
     return table("Leaders, and the votes they had received when they won", headers, rows)
 
 
-def statistics(trace: Trace, clients: Clients | None) -> Html:
+def statistics(figures: Figures, trace: Trace | None) -> Html:
+    def measured(duration_s: float | None) -> str:
+        return "not measured" if duration_s is None else duration_text(duration_s)
+
+    tiles = (
+        ("Time without a leader", measured(figures.no_leader_s), precision_text(figures, duration_text)),
+        ("Longest write stall", measured(figures.write_stall_s), ""),
+        *(() if trace is None else _trace_tiles(trace)),
+    )
+    items = (
+        tag("div", tag("dt", name), tag("dd", tag("b", value), tag("small", detail))) for name, value, detail in tiles
+    )
+    return tag("dl", *items, class_="tiles")
+
+
+def _trace_tiles(trace: Trace) -> tuple[tuple[str, str, str], ...]:
+    """Return the name, value, and detail of each total that requires a trace."""
     traffic = trace.traffic
     sent = sum(traffic.sent.values())
     lost = sum(traffic.lost.values())
-    longest = max((client.longest_s for client in clients.clients), default=None) if clients else None
     kinds = ", ".join(f"{number:,} {kind}" for kind, number in traffic.sent.items())
     reasons = ", ".join(f"{number:,} ({_loss_reason(reason)})" for reason, number in traffic.lost.items())
-    no_wait = NOT_RECORDED if trace.is_partial else "no clients"
     committed = "" if traffic.committed is None else f"committed up to index {traffic.committed:,}"
-    tiles = (
-        ("Longest client wait", no_wait if longest is None else duration_text(longest), ""),
+    return (
         ("Elections", str(len(trace.elections)), ""),
         ("Messages between servers", f"{sent:,}", kinds),
         ("Messages lost", f"up to {lost:,}" if UNDELIVERED in traffic.lost else f"{lost:,}", reasons),
         ("Entries sent", _total(traffic.entries), committed),
         ("Disk syncs", _total(traffic.syncs), ""),
     )
-    items = (
-        tag("div", tag("dt", name), tag("dd", tag("b", value), tag("small", detail))) for name, value, detail in tiles
-    )
-    return tag("dl", *items, class_="tiles")
 
 
 def _loss_reason(reason: str) -> str:

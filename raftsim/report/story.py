@@ -10,12 +10,11 @@ from typing import Final
 from raftsim.base.phrases import counted, listed
 from raftsim.report.formatting import duration_text, span_text
 from raftsim.report.report_model import Facts, OutputLine, Trace
-from raftsim.trace.timeline.downtime_summary import downtime_summary
-from raftsim.trace.timeline.leader_gaps import leader_gaps
+from raftsim.trace.timeline.figures import Figures
+from raftsim.trace.timeline.figures_text import outage_text
 from raftsim.trace.timeline.model import Span
 from raftsim.trace.timeline.read_faults import CLOCK, CUT, DISK, DOWN, LINK, PAUSED, SLOW
 from raftsim.trace.timeline.read_roles import LEADER
-from raftsim.trace.timeline.write_stalls import WriteStall
 
 MAX_SENTENCES: Final = 6  # maximum number of sentences in a summary
 HARMLESS_STEPS: Final = frozenset(  # steps that don't disrupt the cluster
@@ -25,23 +24,24 @@ HARMLESS_STEPS: Final = frozenset(  # steps that don't disrupt the cluster
 _Weighted = tuple[float, OutputLine]  # a sentence and the duration that it describes; the shortest are omitted first
 
 
-def summary(trace: Trace | None, standstill: WriteStall | None) -> str:
-    """Summarize how long the cluster had no leader and how long writes were stalled."""
-    return downtime_summary(trace.timeline if trace else None, standstill, duration_text)
-
-
 def story(trace: Trace) -> tuple[list[OutputLine], int]:
     """Return sentences about the longest-lasting events, in time order, and the number of omitted sentences."""
-    sentences = [*_first_leader(trace), *_faults(trace), *_leaderless(trace), *_violations(trace), *_changes(trace)]
-    chosen = sorted(sentences, key=lambda weighted: -weighted[0])[:MAX_SENTENCES]
-    in_order = sorted((sentence for _, sentence in chosen), key=lambda sentence: sentence.time_s)
-    return in_order, len(sentences) - len(chosen)
+    return _longest(
+        [*_first_leader(trace), *_faults(trace), *_outages(trace.figures), *_violations(trace), *_changes(trace)]
+    )
 
 
-def live_summary(facts: Facts) -> tuple[list[OutputLine], int]:
-    """Summarize a live run, whose events aren't recorded, from its disruptive steps and its leader changes."""
+def live_summary(facts: Facts, figures: Figures) -> tuple[list[OutputLine], int]:
+    """Summarize a live run, whose events aren't recorded, from its outages, disruptive steps, and leader changes."""
     lines = [line for step in facts.steps for line in step.told if not line.wrong and _matters(line)]
-    return lines[:MAX_SENTENCES], len(lines[MAX_SENTENCES:])
+    return _longest([*((0.0, line) for line in lines), *_outages(figures)])
+
+
+def _longest(sentences: Sequence[_Weighted]) -> tuple[list[OutputLine], int]:
+    """Return the weightiest sentences in time order, with a fault before its outage, and the number of others."""
+    chosen = sorted(range(len(sentences)), key=lambda position: -sentences[position][0])[:MAX_SENTENCES]
+    lines = [sentences[position][1] for position in sorted(chosen)]
+    return sorted(lines, key=lambda line: line.time_s), len(sentences) - len(chosen)
 
 
 def opening_s(facts: Facts, trace: Trace) -> float:
@@ -87,13 +87,9 @@ def _violations(trace: Trace) -> Iterator[_Weighted]:
             )
 
 
-def _leaderless(trace: Trace) -> Iterator[_Weighted]:
-    elected = {(election.time_s, election.leader) for election in trace.elections}
-    for gap in leader_gaps(trace.timeline):
-        verb = "is elected" if (gap.to_s, gap.next_leader) in elected else "resumes as leader"
-        end = f"until {gap.next_leader} {verb}" if gap.next_leader else "until the end of the run"
-        duration_s = gap.to_s - gap.from_s
-        yield duration_s, OutputLine(gap.from_s, f"No leader for {duration_text(duration_s)}, {end}.")
+def _outages(figures: Figures) -> Iterator[_Weighted]:
+    for outage in figures.outages or ():
+        yield outage.length_s, OutputLine(outage.start_s, f"No leader for {outage_text(outage, duration_text)}.")
 
 
 def _faults(trace: Trace) -> Iterator[_Weighted]:
@@ -135,7 +131,7 @@ def _server_list(servers: Sequence[str], trace: Trace, time_s: float) -> str:
     leaders = {
         span.server
         for span in trace.roles
-        if span.what == LEADER and span.from_s <= time_s <= trace.timeline.end_of(span)
+        if span.what == LEADER and span.from_s <= time_s <= (inf if span.to_s is None else span.to_s)
     }
     if len(servers) == 1:
         return f"{servers[0]}, the leader," if leaders.issuperset(servers) else servers[0]

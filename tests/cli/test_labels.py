@@ -29,7 +29,7 @@ def test_every_rare_event_has_a_label() -> None:
 def test_sweep_report_shows_labels() -> None:
     counts = {"done": 1, "passed": 1, "failed": 0, "vacuous": 0}
     seen = {coverage.DUPLICATED: {"seeds": 1, "first_seed": 0}}
-    sweep = {"subject": "swarm", "seeds": [0, 0], **counts, "failures": [], "seen": seen}
+    sweep = {"subject": "swarm", "seeds": [0, 0], **counts, "failures": [], "figures": {}, "seen": seen}
     page = index({**sweep, "missed": [coverage.VOTE_RESTORED]}, {}, coverage.LABELS)
     for event in (coverage.DUPLICATED, coverage.VOTE_RESTORED):
         assert coverage.LABELS[event] in page

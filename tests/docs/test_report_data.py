@@ -27,7 +27,7 @@ def parts(hint: Any) -> Iterator[type]:
 
 
 def test_run_sections_and_schema() -> None:
-    assert list(document([broken()])["runs"][0]) == list(PARTS)
+    assert list(document([broken()])["runs"][0]) == [*PARTS, "figures"]
     assert f"`{SCHEMA}`" in PAGE.read_text()
 
 

@@ -9,13 +9,16 @@ from typing import Any, TypeVar
 
 from raftsim.bughunt.single_run.scenario_report import run_with_report
 from raftsim.check import Map, Operation, linearizable
+from raftsim.faults.catalog import FAULTS
 from raftsim.report.client_results import clients
 from raftsim.report.report_model import Clients, Run, Trace
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.run_options import RunOptions
+from tests.conformance.fault_cases import example
 
 SCENARIOS = Path(__file__).parents[2] / "scenarios"
+FAULT_S = 2
 Plain = TypeVar("Plain")
 
 
@@ -51,6 +54,21 @@ def broken() -> Run:
 def from_text(steps: str, seed: int = 7) -> Run:
     """A scenario with these steps."""
     return run(parse(f"name: written\nsteps:\n{steps}", "written.yaml"), seed)
+
+
+def fault_scenario(name: str, server: str, tier: str) -> Scenario:
+    """A scenario that writes while `server` has a fault from the catalog for FAULT_S. The leader is n1."""
+
+    def program(cluster: Any) -> None:
+        cluster._context.inject(example(FAULTS[name], server, cluster.names))
+        for _ in range(4):
+            cluster.attempt({"write": {"key": "x" * 5000}}, wait=False)
+            cluster.run(f"{FAULT_S / 4}s")
+        cluster.clear_faults()
+        cluster.run("2s")
+
+    head = f"name: faults\ntier: {tier}\ncluster: {{leader: n1}}\ndisks: {{form: bytes}}\nrequire_effects: false\n"
+    return replace(parse(f"{head}steps: [put: 2, run: 1s]", "faults.yaml"), program=program)
 
 
 def run(scenario: Scenario, seed: int, mutant: str = "") -> Run:

@@ -76,7 +76,7 @@ def test_player_is_self_contained() -> None:
     """A report is readable without JavaScript. Elements that require it stay hidden until the script runs."""
     document = page([played("leader-isolated", 7)])
     scripts = [attributes for name, *attributes in Structure(document).elements if name == "script"]
-    assert scripts == [["type"], ["type", "id", "data-seen"], ["type"]]
+    assert scripts == [["type"], ["type", "id", "data-seen", "data-outages"], ["type"]]
     assert re.findall(r'(?<!popovertarget)(?:src|href|action)="(?!#|\?|data:)', document) == []
     assert re.findall(r'<p class="play" hidden="">', document)
     assert len(document) < 1_000_000
@@ -144,7 +144,7 @@ def test_report_size_is_bounded() -> None:
 
 def test_interrupted_sweep_is_not_reported_as_passed() -> None:
     counts = {"done": 8, "passed": 8, "failed": 0, "vacuous": 0}
-    found = {"subject": "swarm", "seeds": [0, 9], **counts, "failures": [], "seen": {}, "missed": []}
+    found = {"subject": "swarm", "seeds": [0, 9], **counts, "failures": [], "figures": {}, "seen": {}, "missed": []}
     text = Structure(index(found, {}, {})).text
     assert "STOPPED swarm" in text
     assert "8 of 8 seeds passed, 0 failed, 0 vacuous, 2 not run." in text

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lastOutage } from "../../raftsim/web/static/run/outage.js";
+import { lastOutage, outageSoFar, timeWithoutLeader } from "../../raftsim/web/static/run/outage.js";
 import { Run } from "../../raftsim/web/static/run/run.js";
 
 const HEADER = JSON.stringify({
@@ -16,7 +16,7 @@ const HEADER = JSON.stringify({
 });
 const role = (time, node, role, term) => [time, node, "role", { type: "RoleChanged", role, term, leader: null }];
 const commit = (time, node) => [time, node, "commit", { type: "Committed", index: 0, term: 2, role: "leader" }];
-const LED = [role(0, "n1", "leader", 1)];
+const LED = [role(0, "n1", "leader", 1), commit(0.01, "n1")];
 const KILLED = [...LED, [825.2, "n1", "crash", 0]];
 const ELECTED = [role(825.287, "n2", "leader", 2), commit(825.292, "n2")];
 
@@ -27,27 +27,37 @@ function live(...events) {
   return run;
 }
 
-test("killing the leader reports the leaderless time and the write downtime", () => {
+test("an outage lasts until the next leader commits", () => {
   assert.equal(lastOutage(live(...LED)), "");
-  assert.match(lastOutage(live(...KILLED)), /There has been no leader since/);
-  assert.equal(
-    lastOutage(live(...KILLED, ...ELECTED)),
-    "n1 lost leadership at 825.2 s: no leader for 87 ms, writes unavailable for 92 ms.",
-  );
-  assert.match(lastOutage(live(...KILLED, ...ELECTED), true), /no leader for at most 87 ms/);
+  assert.match(lastOutage(live(...KILLED, ELECTED[0])), /There has been no leader since/);
+  assert.match(lastOutage(live(...KILLED, ...ELECTED)), /^n1 .* 825.2 s: no leader for 92 ms, until n2 /);
+  assert.match(lastOutage(live(...KILLED, ...ELECTED), true), /no leader for about 92 ms/);
 });
 
-test("a leader that steps down may have lost its majority earlier", () => {
-  assert.match(
-    lastOutage(live(...LED, role(825.2, "n1", "follower", 1), ...ELECTED)),
-    /unavailable for at least 92 ms/,
+test("the wait for the first leader isn't an outage, and isn't zero either", () => {
+  assert.equal(timeWithoutLeader(live(LED[0]), 0, 9), null);
+  assert.equal(timeWithoutLeader(live(...LED), 0, 9), 0);
+});
+
+test("an interval counts only its part of an outage", () => {
+  const run = live(...KILLED, ...ELECTED);
+  assert.equal(timeWithoutLeader(run, 825.25, 900).toFixed(3), "0.042");
+  assert.deepEqual(
+    [825, 825.25, 826].map((time) => outageSoFar(run, time).toFixed(3)),
+    ["0.000", "0.050", "0.000"],
   );
+});
+
+test("discarding old history keeps an outage that's still going on", () => {
+  const { leadership } = live(...KILLED, ...ELECTED, [830, "n2", "crash", 0], role(999, "n1", "follower", 2));
+  leadership.forget(900);
+  assert.deepEqual(leadership.outages, [{ start_s: 830, length_s: 169, old_leader: "n2", next_leader: null }]);
 });
 
 test("the initial state of the retained history has no known time", () => {
-  const run = live(role(825.2, "n1", "leader", 1), KILLED[1], ...ELECTED);
+  const run = live(role(825.2, "n1", "leader", 1), commit(825.2, "n1"), KILLED[2], ...ELECTED);
   assert.deepEqual(
-    [1, 2, 3].map((seq) => run.isBefore(seq)),
+    [2, 3, 4].map((seq) => run.isBefore(seq)),
     [true, true, false],
   );
   assert.equal(lastOutage(run), "");

@@ -9,6 +9,7 @@
  * events, in words. `calls`: the requests of clients. `leases TIME...`: the remaining lease of each server at these
  * times. `errors OTHER...`: the reasons why these traces are invalid. `story`: a sentence for every important event.
  * `milestones`: the sentences about membership changes. `changes`: how each of those changes ended.
+ * `outages`: the periods in which no leader could commit.
  */
 import { readFile } from "node:fs/promises";
 import { leaseLeft } from "../../raftsim/web/static/cluster/leader_lease.js";
@@ -67,6 +68,7 @@ function changes(run) {
 
 const COMMANDS = {
   changes,
+  outages: (run) => run.leadership.outages,
   milestones: (run) => [...run.changes.milestones.keys()].map((seq) => run.changes.sentence(seq)),
   calls: (run) => run.history.calls.filter(({ asks }) => asks),
   leases: (run) => rest.map((time) => leases(run, Number(time))),

@@ -17,21 +17,6 @@ test("the outcome is unknown for clients of a dead server", () => {
   assert.deepEqual(history.outcomes(4), { ok: 1, refused: 0, unknown: 0, open: 2 });
 });
 
-test("the history finds the event at which the last leader was lost", () => {
-  const history = new ServerHistory();
-  const becomes = (seq, node, role) => history.note({ seq, node, kind: "role", fields: { role, term: 1 } });
-  becomes(1, "a", "follower");
-  becomes(2, "b", "follower");
-  becomes(3, "a", "leader");
-  history.note({ seq: 5, node: "a", kind: "crash", fields: 0 });
-  history.note({ seq: 6, node: "a", kind: "start", fields: { hard: { term: 1 } } });
-  becomes(8, "b", "leader");
-  assert.deepEqual(
-    [2, 3, 4, 5, 7, 8].map((seq) => history.leaderless(seq)),
-    [0, 0, 0, 5, 5, 0],
-  );
-});
-
 test("commits are counted once, on the first server", () => {
   const history = new ServerHistory();
   const commits = [

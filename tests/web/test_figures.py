@@ -52,16 +52,6 @@ def _by_type(sent: Mapping[str, int]) -> Counter[str]:
     return found
 
 
-def test_time_without_a_leader(calm: Path) -> None:
-    summary, _ = read_trace(str(calm), None, decode_command)
-    led = sorted((span.from_s, span.to_s or summary.end_s) for span in summary.roles if span.what == "leader")
-    without_s, until_s = 0.0, 0.0
-    for from_s, to_s in led:
-        without_s += max(0.0, from_s - until_s)
-        until_s = max(until_s, to_s)
-    assert page_output("statistics", calm)["leaderless_s"] == pytest.approx(without_s + summary.end_s - until_s)
-
-
 def test_interval_statistics_sum_to_total(calm: Path) -> None:
     whole, first, second = (
         page_output("statistics", calm, *part) for part in ((), ("0", "3.00001"), ("3.00001", "99"))

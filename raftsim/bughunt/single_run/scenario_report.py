@@ -8,7 +8,7 @@ from tempfile import TemporaryDirectory
 
 from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
 from raftsim.machine.variable_commands import decode_command
-from raftsim.report.client_results import clients
+from raftsim.report.client_results import clients, with_write_stall
 from raftsim.report.read_trace import read_trace
 from raftsim.report.recording import recording
 from raftsim.report.report_model import Facts, OutputLine, Run
@@ -44,11 +44,17 @@ def _build_report(scenario: Scenario, report: Report, options: RunOptions, lines
     """Build the report for one run. The clients' own histories take precedence over the requests in the trace."""
     facts = _facts(scenario, report, options, lines)
     if options.trace is None:
-        return Run(facts, clients(report.histories, report.history_result, lines[-1].time_s), None)
+        live_clients = clients(report.histories, report.history_result, lines[-1].time_s)
+        return Run(facts, with_write_stall(live_clients, report.figures), None, live_figures=report.figures)
     trace, traced_clients = read_trace(
-        options.trace, report.violation, decode_command, report.virtual_s or 0.0, tier=scenario.tier
+        options.trace,
+        report.violation,
+        decode_command,
+        report.virtual_s or 0.0,
+        tier=scenario.tier,
+        figures=report.figures,
     )
-    recorded_clients = clients(report.histories, report.history_result, trace.end_s)
+    recorded_clients = with_write_stall(clients(report.histories, report.history_result, trace.end_s), report.figures)
     recorded = recording(options.trace)
     if recorded is not None and is_lecture(scenario):
         recorded = replace(recorded, lecture=titles.title(scenario))

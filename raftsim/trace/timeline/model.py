@@ -42,15 +42,3 @@ class Election:
     stood_s: float
     votes: tuple[str, ...]
     rivals: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class Timeline:
-    servers: tuple[str, ...]
-    end_s: float
-    roles: tuple[Span, ...]
-    faults: tuple[Span, ...]
-    elections: tuple[Election, ...]
-
-    def end_of(self, span: Span) -> float:
-        return self.end_s if span.to_s is None else span.to_s

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from math import inf
 from typing import Final
@@ -101,26 +101,3 @@ def _outage_during(request: TimedRequest, outages: Sequence[tuple[float, float]]
     """Return the last outage that overlaps a request."""
     started = bisect_right(outages, (inf if request.returned_s is None else request.returned_s, inf))
     return outages[started - 1] if started and outages[started - 1][1] >= request.called_s else None
-
-
-def longest_write_stall(clients: Mapping[str, Sequence[TimedRequest]], end_s: float) -> WriteStall | None:
-    """Return the longest period in which a client was waiting to write and no write succeeded."""
-
-    def ended_s(request: TimedRequest) -> float:
-        return end_s if request.returned_s is None else request.returned_s
-
-    writes = [request for history in clients.values() for request in history if request.function not in READS]
-    writes.sort(key=lambda request: request.called_s)
-    waits = []
-    position = 0
-    since_s = -inf
-    for success_s in (*sorted(ended_s(request) for request in writes if request.ended == OK), None):
-        while position < len(writes) and ended_s(writes[position]) <= since_s:
-            position += 1
-        if position == len(writes):
-            break
-        start_s = max(since_s, writes[position].called_s)  # the previous success, or the first request after it
-        until_s = max(map(ended_s, writes[position:])) if success_s is None else success_s
-        waits.append(WriteStall(start_s, until_s - start_s, success_s is not None))
-        since_s = until_s
-    return max(waits, key=lambda wait: wait.lasted_s, default=None)

@@ -58,8 +58,11 @@ function closeView() {
   viewer = null;
 }
 
-/** @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes */
-async function show(bytes) {
+/**
+ * @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes
+ * @param {import("./run/leadership.js").Outage[] | null} [outages] the run's outages, if a report supplies them
+ */
+async function show(bytes, outages) {
   tour.leave();
   secondRun.leave();
   closeView();
@@ -73,6 +76,7 @@ async function show(bytes) {
       (run) => signal.aborted || showPartial(run),
     );
     if (signal.aborted) return;
+    run.leadership.reported = outages;
     if (viewer?.run === run && !viewer.isUntouched) viewer.extend();
     else watch(run);
   } catch (error) {
@@ -185,7 +189,7 @@ if (plan) document.body.prepend(plan.element);
 if (embeddedTrace?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
   await tour.resume();
 } else if (embeddedTrace) {
-  await show(embedded(embeddedTrace));
+  await show(embedded(embeddedTrace), JSON.parse(embeddedTrace.dataset.outages));
 } else if (params.has("live")) {
   // Open these links in a new tab so that the live view stays open.
   for (const id of ["again", "lecture", "decide"]) setAttributes(byId(id), { target: "_blank" });

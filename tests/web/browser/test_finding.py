@@ -97,12 +97,12 @@ async def test_url_keeps_the_visible_width(visit: Visit, alone: str) -> None:
 async def test_time_without_a_leader_and_lost_messages(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=400")
     judges = page.locator("#verdict")
-    await expect(judges).to_contain_text("No leader for 153 ms.")
+    await expect(judges).to_contain_text("No leader for 574 ms.")
     await expect(judges).to_contain_text("Lost: 18 messages (dropped manually), 14 messages (the receiver is down")
     await page.keyboard.press("Shift+ArrowLeft")
-    await expect(judges).to_contain_text("No leader for 53 ms.")
+    await expect(judges).to_contain_text("No leader for 474 ms.")
     await page.keyboard.press("Shift+ArrowRight")
-    await expect(judges).to_contain_text("No leader for 153 ms.")
+    await expect(judges).to_contain_text("No leader for 574 ms.")
 
 
 async def test_invariant_holds_once_there_is_something_to_check(visit: Visit, alone: str) -> None:

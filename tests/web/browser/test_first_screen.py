@@ -127,7 +127,7 @@ async def test_common_actions_work_without_a_selection(visit: Visit, address: st
     await expect(done).to_have_text(re.compile("Killed n[123]."))
     await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(2/3 servers up\)"))
     await expect(page.locator("#result")).to_have_text(
-        re.compile(r"n[123] lost leadership at [\d.]+ s: no leader for [\d.]+ m?s, writes unavailable for [\d.]+ m?s")
+        re.compile(r"n[123] stopped committing at [\d.]+ s: no leader for [\d.]+ m?s, until n[123] could commit")
     )
     await act.get_by_role("button", name="Split the vote").click()
     await expect(done).to_have_text("A split vote needs at least two running servers besides the leader.")

@@ -2,6 +2,7 @@
 
 import { h, setText } from "../page/dom.js";
 import { count, duration } from "../page/number_format.js";
+import { outageSoFar } from "../run/outage.js";
 import { INVARIANTS } from "../trace/invariants.js";
 import { lossText } from "../trace/sentences.js";
 
@@ -21,8 +22,8 @@ export class Checks {
     const { ok, refused, unknown, open } = run.history.outcomes(seq);
     const verdict = run.ending ? `Result: ${run.ending.verdict}. ` : "";
     const requests = `Requests so far: ${ok} ok, ${refused} refused, ${unknown} unknown, ${open} pending.`;
-    const since = run.history.leaderless(seq);
-    const leaderless = since ? ` No leader for ${duration(time - run.time(Math.max(since, run.first)))}.` : "";
+    const outage_s = outageSoFar(run, time);
+    const leaderless = outage_s ? ` No leader for ${duration(outage_s)}.` : "";
     const losses = lossSummary(run.markers.lost, seq, !run.omitsLosses && state.cuts.size > 0);
     setText(this.elements.verdict, verdict + requests + leaderless + losses);
     const { violation } = run.markers;

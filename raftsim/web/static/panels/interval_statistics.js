@@ -78,7 +78,7 @@ export function statisticRows({ elections, leaderless_s, waits, took, ended, ope
   if (omitsLosses) losses.push(losses.length ? "others not recorded" : "not recorded");
   return [
     ["Elections", String(elections)],
-    ["No leader", duration(leaderless_s)],
+    ["No leader", leaderless_s === null ? "not measured" : duration(leaderless_s)],
     [
       "Longest waits",
       list(longest.slice(0, MAX_CLIENTS), ({ client, wait_s }) => `client ${client}: ${duration(wait_s)}`),

@@ -1,25 +1,39 @@
-/** Reports how long the cluster was without a leader during its most recent outage. */
+/** Describes a run's outages, in which no leader could commit. */
 
 import { duration } from "../page/number_format.js";
 
+/** @typedef {import("./run.js").Run} Run */
+
 /**
- * Describe the most recent outage, or return an empty string if the available history doesn't contain one.
- * @param {import("./run.js").Run} run
- * @param {boolean} [real] whether the servers are live, in which case a crash is recorded at its earliest possible time
+ * Describe the most recent outage, or return an empty string if the available history doesn't contain its start.
+ * @param {Run} run
+ * @param {boolean} [real] whether the servers are live, in which case crashes and pauses are only noticed by polling
  */
 export function lastOutage(run, real = false) {
-  const { history, markers } = run;
-  const ongoing = history.leaderless(run.count);
-  const elected = ongoing ? 0 : (markers.by.election.at(-1) ?? 0);
-  const lost = ongoing || (elected && history.leaderless(elected - 1));
-  if (lost <= run.first || run.isBefore(lost)) return "";
-  const atMost = real && run.kind(lost) === "crash" ? "at most " : "";
-  const since = (/** @type {number} */ seq) => atMost + duration(run.time(seq) - run.time(lost));
-  const loss = `${run.node(lost)} lost leadership at ${run.time(lost).toFixed(1)} s`;
-  if (ongoing) return `${loss}. There has been no leader since, so writes are failing.`;
-  const committed = markers.adjacent("commit", elected, 1);
-  // A leader doesn't step down until some time after it loses its majority.
-  const atLeast = run.kind(lost) === "role" ? "at least " : "";
-  const writes = committed ? `, writes unavailable for ${atLeast}${since(committed)}` : "";
-  return `${loss}: no leader for ${since(elected)}${writes}.`;
+  const outage = run.leadership.outages?.at(-1);
+  if (!outage) return "";
+  const { start_s, length_s, old_leader, next_leader } = outage;
+  const seq = run.seqAt(start_s);
+  if (seq <= run.first || run.isBefore(seq)) return "";
+  const loss = `${old_leader} stopped committing at ${start_s.toFixed(1)} s`;
+  if (next_leader === null) return `${loss}. There has been no leader since, so writes are failing.`;
+  return `${loss}: no leader for ${real ? "about " : ""}${duration(length_s)}, until ${next_leader} could commit.`;
+}
+
+/**
+ * Return how many seconds of an interval had no leader, or null if no leader ever committed anything.
+ * @param {Run} run @param {number} from_s @param {number} to_s
+ */
+export function timeWithoutLeader({ leadership: { outages } }, from_s, to_s) {
+  const overlaps = outages?.map(
+    ({ start_s, length_s }) => Math.min(start_s + length_s, to_s) - Math.max(start_s, from_s),
+  );
+  return overlaps?.reduce((total, overlap_s) => total + Math.max(0, overlap_s), 0) ?? null;
+}
+
+/** Return how long the outage at this time has lasted so far, or 0 if there's none. @param {Run} run @param {number} time */
+export function outageSoFar({ leadership }, time) {
+  const outage = leadership.outages?.findLast(({ start_s }) => start_s <= time);
+  const isOngoing = outage && (outage.next_leader === null || time < outage.start_s + outage.length_s);
+  return isOngoing ? time - outage.start_s : 0;
 }

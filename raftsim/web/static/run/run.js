@@ -20,6 +20,7 @@ import {
   parseLine,
   TOO_MANY_SERVERS,
 } from "../trace/trace_format.js";
+import { Leadership } from "./leadership.js";
 import { Lines, PART } from "./lines.js";
 import { MembershipChanges } from "./membership_changes.js";
 import { ServerHistory } from "./server_history.js";
@@ -77,6 +78,7 @@ export class Run {
     this.changes = new MembershipChanges(this.names);
     this.markers = new TimelineMarkers();
     this.history = new ServerHistory();
+    this.leadership = new Leadership();
     this.#newest = initialState(this.names.ids.keys(), this.header.lease_s);
     if (this.header.so_far) this.#startMidRun(this.header.so_far);
     this.#keyframes = [copyState(this.#newest)];
@@ -90,6 +92,7 @@ export class Run {
       applyEvent(this.#newest, event, this.variants);
       this.changes.note(event, this.#newest);
       this.history.note(event);
+      this.leadership.note(event);
     }
     this.first = this.#newest.seq = before;
     this.#rows.time[0] = time;
@@ -156,6 +159,7 @@ export class Run {
     this.changes.note(event, this.#newest);
     this.markers.note(event, this.changes.milestones.has(seq));
     this.history.note(event);
+    this.leadership.note(event);
   }
 
   /** Discard the parts that ended before this time. @param {number} time */
@@ -169,6 +173,7 @@ export class Run {
     this.changes.forget(this.first);
     this.markers.forget(this.first);
     this.history.forget(this.first);
+    this.leadership.forget(this.time(this.first));
   }
 
   /**

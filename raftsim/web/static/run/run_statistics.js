@@ -1,5 +1,7 @@
 /** Computes statistics for an interval of a run, the same way that `raftsim run -report` does. */
 
+import { timeWithoutLeader } from "./outage.js";
+
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("./linearization_points.js").Call} Call */
 /**
@@ -9,7 +11,7 @@
  * - `took` holds the sorted latencies of successful reads and writes.
  * - `open` is the number of requests still pending at the end.
  * - `waits` holds each client's longest wait for a successful response.
- * @typedef {{elections: number, leaderless_s: number, waits: number[], took: Record<string, number[]>,
+ * @typedef {{elections: number, leaderless_s: number | null, waits: number[], took: Record<string, number[]>,
  *   ended: Record<string, number>, open: number, sent: Record<string, number>, lost: Record<string, number>}}
  *   Statistics
  */
@@ -25,7 +27,7 @@ export function statistics(run, from_s, to_s) {
   /** @type {Statistics} */
   const totals = {
     elections: run.markers.by.election.filter(isInRange).length,
-    leaderless_s: leaderless(run, from_s, to_s),
+    leaderless_s: timeWithoutLeader(run, from_s, to_s),
     waits: clients(run, last).map((calls) => longestWait(run, calls, from_s, to_s, last)),
     took: {},
     ended: { ok: 0, refused: 0, unknown: 0 },
@@ -59,22 +61,6 @@ export const percentile = (sorted, fraction) => sorted[Math.ceil(fraction * sort
 /** @param {Record<string, number>} counts @param {string} key */
 function add(counts, key) {
   counts[key] = (counts[key] ?? 0) + 1;
-}
-
-/** Return how many seconds there was no leader. @param {Run} run @param {number} from_s @param {number} to_s */
-function leaderless(run, from_s, to_s) {
-  const leaderSpans = [...run.history.spans.values()].flatMap((spans) =>
-    spans.flatMap(({ seq, role }, index) => {
-      const next = spans[index + 1];
-      return role === "leader" ? [[run.time(seq), next ? run.time(next.seq) : to_s]] : [];
-    }),
-  );
-  let [leaderless_s, until] = [0, from_s];
-  for (const [start, end] of leaderSpans.sort(([a], [b]) => a - b)) {
-    leaderless_s += Math.max(0, Math.min(start, to_s) - until);
-    until = Math.max(until, Math.min(end, to_s));
-  }
-  return leaderless_s + to_s - until;
 }
 
 /**

@@ -72,21 +72,6 @@ export class ServerHistory {
     return counts;
   }
 
-  /**
-   * Return the event where the cluster lost its last leader, or 0 if it has a leader or never had one.
-   * @param {number} seq
-   */
-  leaderless(seq) {
-    let since = 0;
-    for (const spans of this.spans.values()) {
-      const current = spans.findLastIndex((span) => span.seq <= seq);
-      if (spans[current]?.role === "leader") return 0;
-      const lastLeaderSpan = spans.findLastIndex(({ role }, index) => index < current && role === "leader");
-      if (lastLeaderSpan >= 0) since = Math.max(since, spans[lastLeaderSpan + 1].seq);
-    }
-    return since;
-  }
-
   /** Discard the roles and requests that ended before this event. @param {number} first */
   forget(first) {
     for (const spans of this.spans.values()) {
