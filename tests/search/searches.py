@@ -22,6 +22,7 @@ from tests.grader import feature_bugs
 from tests.grader.injected_bugs import MY_RAFT
 from tests.grader.shapes import SHAPES, shaped
 from tests.grader.simulating.test_features import load as load_raft
+from tests.scenario.outside import cases, comparison, connections, trial
 from tests.scenario.test_bundled import FILES
 from tests.search.runner import Search
 from tests.server.storage import test_snapshots_crashes as storage_crashes
@@ -60,6 +61,11 @@ def scenario(seed):
     report = run_simulated(_load_scenario(str(file)), seed, lambda _: None)
     assert report.verdict == PASS, f"{file.stem}: {report.reason}"
     return [file.stem]
+
+
+def figures(seed, tier):
+    observed = trial.run_trial(in_turn(cases.all_cases(), seed), tier, seed)
+    assert comparison.compare(observed), f"the figures of {observed.case} are too imprecise"
 
 
 def checkers(seed):
@@ -112,6 +118,8 @@ SEARCHES = {
     "short-chaos": Search(partial(chaos, for_s=2), share=4),
     "long-chaos": Search(partial(chaos, for_s=30), share=2),
     "scenarios": Search(scenario, share=5, must_reach=[file.stem for file in FILES]),
+    "figures": Search(partial(figures, tier=connections.PROTOCOL)),
+    "agent-figures": Search(partial(figures, tier=connections.AGENT)),
     "client": Search(run_client),
     "checkers": Search(checkers),
     "cluster-power-loss": Search(cluster_power_loss, share=2),

@@ -1,0 +1,280 @@
+"""Compare a run's figures with what the observer's responses prove.
+
+No tolerance is a constant. Each is the figure's stated precision plus the resolution that the observer measured.
+"""
+
+from itertools import pairwise
+from math import inf
+from typing import NamedTuple
+
+from raftsim.raft.settings import Settings
+from raftsim.sim.clients import Load
+from tests.scenario.outside.cases import CLIENTS, IDLE, PUTS
+from tests.scenario.outside.trial import CLIENT_COUNT, FIRST_PUTS, PUT_PREFIXES
+
+PROMISED_PRECISION_S = 0.1
+ROUNDING_S = 1e-5  # JSON has microseconds.
+_UNUSUAL_SILENCES = 3  # The longest silence after these recurs too often to be an outage.
+_ENTRIES_PER_TERM = 3  # a no-op, a configuration, and the cluster's setup
+
+
+class Span(NamedTuple):
+    start_s: float
+    end_s: float
+
+    @property
+    def length_s(self):
+        return self.end_s - self.start_s
+
+    def overlap_s(self, other):
+        return max(0.0, min(self.end_s, other.end_s) - max(self.start_s, other.start_s))
+
+    def contains(self, time_s, margin_s=0.0):
+        return self.start_s - margin_s - ROUNDING_S <= time_s <= self.end_s + margin_s + ROUNDING_S
+
+    def __str__(self):
+        return f"{self.length_s:.3f} s from {self.start_s:.3f} s"
+
+
+def span_of(period):
+    return Span(period["start_s"], period["start_s"] + period["length_s"])
+
+
+def longest_gap_s(times, span):
+    """Return the longest interval between consecutive times that overlaps the span."""
+    gaps = [Span(*pair) for pair in pairwise([*times, max(times[-1], span.end_s)])]
+    return max((gap.length_s for gap in gaps if gap.overlap_s(span)), default=0.0)
+
+
+class Comparison:
+    """`figures` is the `figures` object in the run's JSON."""
+
+    def __init__(self, trial, figures):
+        self._trial = trial
+        self._log = trial.log
+        self._figures = figures
+        self._outages = figures["outages"] or []
+        acknowledged = [write.acknowledged_s for write in self._log.writes if write.acknowledged_s < trial.end_s]
+        self._silences = [Span(*pair) for pair in pairwise([*acknowledged, trial.end_s])]
+        lengths = sorted(silence.length_s for silence in self._silences if not self._outages_in(silence))
+        self._usual_silence_s = lengths[max(0, len(lengths) - 1 - _UNUSUAL_SILENCES)]
+
+    def disagreements(self):
+        checks = (
+            *(self._totals, self._false_outages, self._missed_outages, self._idle_outages, self._causes),
+            *(self._leaders, self._write_stall, self._elections, self._put_counts, self._client_counts),
+        )
+        return [problem for check in checks for problem in check()]
+
+    def is_conclusive(self):
+        """Return whether the figures and the observer were precise enough that agreeing means something.
+
+        The stated precision may exceed the promised one only for a silence that follows writes that were already slow.
+        Before the fault, the observer must be able to resolve a single election timeout.
+        """
+        acted_s = self._trial.acted_s[0]
+        calm = [silence for silence in self._silences if silence.end_s <= acted_s]
+        calm_s = max((silence.length_s for silence in calm), default=inf)
+        if PROMISED_PRECISION_S + 2 * calm_s >= Settings().election_timeout_min_s:
+            return False
+        excess_s = self._figures["precision_s"] - PROMISED_PRECISION_S
+        return excess_s <= 0 or any(
+            excess_s <= 2 * self._longest_write_s(silence.start_s)
+            for silence in self._silences
+            if silence.length_s >= excess_s
+        )
+
+    def _resolution_s(self, silence):
+        """Return how much of a silence may be due to sampling and latency, at both of its ends."""
+        log = self._log
+        sampling_s = longest_gap_s([sent_s for _, sent_s in log.attempts], silence)
+        before = [write for write in log.writes if write.acknowledged_s <= silence.start_s][-1:]
+        after = [write for write in log.writes if write.sent_s >= silence.end_s][:1]
+        latency_s = sum(write.acknowledged_s - write.sent_s for write in (*before, *after))
+        return 2 * max(self._usual_silence_s, sampling_s) + latency_s + self._longest_pause_s(silence)
+
+    def _longest_pause_s(self, span):
+        """Return how long a busy machine may have stopped a healthy server, which then can't report its status."""
+        targets, acted_s = self._trial.targets, self._trial.acted_s[0]
+        healthy = [seen for seen in self._log.sightings if seen.server not in targets or seen.received_s < acted_s]
+        return max((Span(seen.sent_s, seen.received_s).overlap_s(span) for seen in healthy), default=0.0)
+
+    def _outages_in(self, span):
+        return [outage for outage in self._outages if span_of(outage).overlap_s(span)]
+
+    def _totals(self):
+        figures = self._figures
+        first_s = self._log.writes[0].acknowledged_s
+        if figures["outages"] is None or figures["first_leader_s"] > first_s + figures["precision_s"]:
+            yield f"wrong first leader: a write succeeded at {first_s:.3f} s, which is earlier"
+        elif abs(figures["no_leader_s"] - sum(outage["length_s"] for outage in self._outages)) > ROUNDING_S:
+            yield "wrong total: the time without a leader isn't the sum of the outages"
+
+    def _false_outages(self):
+        for outage in self._outages:
+            span = span_of(outage)
+            for write in self._log.writes:
+                if all(
+                    span.contains(at_s, -outage["precision_s"] - 2 * ROUNDING_S)
+                    for at_s in (write.sent_s, write.acknowledged_s)
+                ):
+                    yield f"false outage: {span}, during which {write} succeeded"
+                    break
+
+    def _missed_outages(self):
+        for silence in self._silences:
+            outages = self._outages_in(silence)
+            reported_s = sum(span_of(outage).overlap_s(silence) for outage in outages)
+            # An outage has its own precision. The overall one also covers those that are too short to notice.
+            precision_s = sum(outage["precision_s"] for outage in outages) if outages else self._figures["precision_s"]
+            excess_s = silence.length_s - reported_s - precision_s
+            if excess_s > 0 and excess_s > (resolution_s := self._resolution_s(silence)):
+                yield (
+                    f"missed outage: no write succeeded for {silence}, but {reported_s:.3f} s is reported "
+                    f"(precision {precision_s:.3f} s, resolution {resolution_s:.3f} s)"
+                )
+
+    def _idle_outages(self):
+        """Without writes, bound an outage by the time of the fault, and by when the next leader became ready."""
+        trial, sightings = self._trial, self._log.sightings
+        if trial.case.load != IDLE:
+            return
+        acted = Span(*trial.acted_s)
+        term = max(seen.term for seen in sightings if seen.received_s <= acted.start_s)
+        successor = next((seen for seen in sightings if seen.ready and seen.term > term), None)
+        has_recovered = self._log.writes[-1].sent_s > acted.end_s
+        if successor is None and has_recovered:
+            for outage in self._outages:
+                span = span_of(outage)
+                if span.length_s > self._figures["precision_s"] + self._usual_silence_s + self._longest_pause_s(span):
+                    yield f"false outage: {span}, although the leader kept its quorum"
+            return
+        end = Span(trial.end_s, self._figures["end_s"])
+        if successor is not None:
+            earlier = [
+                seen for seen in sightings if seen.server == successor.server and seen.received_s < successor.received_s
+            ]
+            end = Span(earlier[-1].sent_s, successor.received_s)
+        # A busy machine can also cause an election by itself.
+        start = acted if trial.case.moves_leadership else Span(0.0, end.end_s)
+        if not any(
+            start.contains(span_of(outage).start_s, outage["precision_s"])
+            and end.contains(span_of(outage).end_s, outage["precision_s"])
+            for outage in self._outages
+        ):
+            yield f"missed outage: none starts within {start} and ends within {end}"
+
+    def _causes(self):
+        trial = self._trial
+        acted = Span(*trial.acted_s)
+        for outage in self._outages:
+            span, fault = span_of(outage), outage["fault"]
+            if fault is None:  # On a busy machine, an unrelated outage can start just before the fault.
+                is_right = not trial.targets or span.start_s < acted.start_s - self._longest_write_s(acted.start_s)
+            else:
+                is_right = (
+                    fault["name"] == trial.case.action
+                    and fault["server"] in {None, *trial.targets}
+                    and acted.contains(fault["at_s"])
+                    and fault["at_s"] <= span.end_s + outage["precision_s"] + ROUNDING_S
+                )
+            if not is_right:
+                yield f"wrong fault: the outage of {span} is attributed to {fault}"
+
+    def _longest_write_s(self, before_s):
+        return max(
+            write.acknowledged_s - write.sent_s for write in self._log.writes if write.acknowledged_s <= before_s
+        )
+
+    def _leaders(self):
+        """Until the next outage, only the server that ended an outage can be ready in the latest term."""
+        for outage, following in zip(self._outages, [*self._outages[1:], None], strict=False):
+            until_s = following["start_s"] - following["precision_s"] if following else self._trial.end_s
+            since_s = span_of(outage).end_s + outage["precision_s"]
+            ready = [
+                seen
+                for seen in self._log.sightings
+                if seen.ready and since_s < seen.sent_s <= seen.received_s < until_s
+            ]
+            terms = [seen.term for seen in self._log.sightings if seen.received_s < until_s]
+            for seen in ready:
+                if seen.term == max(terms) and seen.server != outage["next_leader"]:
+                    yield f"wrong leader: {outage['next_leader']} ended the outage of {span_of(outage)}, but saw {seen}"
+                    break
+
+    def _write_stall(self):
+        trial, stall = self._trial, self._figures["write_stall"]
+        if (stall is None) != (trial.case.load == IDLE):
+            yield f"wrong stall: {stall}, with the load {trial.case.load!r}"
+        if stall is None or trial.case.load == IDLE:
+            return
+        span = span_of(stall)
+        for silence in self._silences:
+            excess_s = silence.length_s - span.length_s
+            if excess_s > 0 and excess_s > self._resolution_s(silence) + self._put_interval_s(silence):
+                yield f"short stall: {span}, but no write succeeded for {silence}"
+        silences = [silence for silence in self._silences if silence.overlap_s(span)]
+        longest = max(silences, key=lambda silence: silence.length_s, default=Span(span.start_s, span.start_s))
+        # The clients all wait for their current servers, whereas puts go to every server at both ends of a silence.
+        reaction_s = Load().answer_timeout_s if trial.case.load == CLIENTS else 2 * self._put_interval_s(span)
+        if span.length_s - longest.length_s > self._resolution_s(longest) + reaction_s:
+            yield f"long stall: {span}, but the longest silence in it is {longest}"
+
+    def _put_interval_s(self, span):
+        """Return the longest time between two of the run's writes to the same server."""
+        if self._trial.case.load == CLIENTS:
+            histories = self._trial.report.histories.values()
+            calls = sorted(operation.called for history in histories for operation in history)
+            return longest_gap_s(calls, Span(span.start_s, span.start_s + ROUNDING_S))
+        puts, servers = self._trial.puts, len({server for server, _ in self._log.attempts})
+        return max(longest_gap_s(puts[first::servers], span) for first in range(servers))
+
+    def _elections(self):
+        """Every term that had a leader counts. A term in which the observer saw no leader may have had one briefly."""
+        sightings = self._log.sightings
+        fewest = len({seen.term for seen in sightings if seen.has_leader and seen.received_s < self._trial.end_s})
+        most = max(seen.term for seen in sightings)
+        for elections in {self._figures["elections"], self._trial.report.elections}:
+            if not fewest <= elections <= most:
+                yield f"wrong elections: {elections}, but {fewest} of {most} terms had a leader"
+
+    def _put_counts(self):
+        """Each put creates a variable, so the observer can count those that took effect."""
+        trial = self._trial
+        counts = trial.report.writes
+        sent = FIRST_PUTS + len(trial.puts) if trial.case.load == PUTS else 0
+        if counts.total() != sent:
+            yield f"wrong count: {dict(counts)}, but the run was told to send {sent} writes"
+        if self._log.stored is not None and trial.case.load != CLIENTS:
+            stored = sum(path.startswith(PUT_PREFIXES) for path in self._log.stored)
+            for acknowledged in {counts["ok"], self._figures["acknowledged_writes"]}:
+                if not acknowledged <= stored <= acknowledged + counts["unknown"]:
+                    yield f"wrong count: {acknowledged} acknowledged, {counts['unknown']} unknown, and {stored} stored"
+
+    def _client_counts(self):
+        """The clients reuse their variables, but their writes leave gaps between the observer's log indexes."""
+        if self._trial.case.load != CLIENTS:
+            return
+        log, acknowledged = self._log, self._figures["acknowledged_writes"]
+        operations = sum(map(len, self._trial.report.histories.values()))
+        most = max(write.index for write in log.writes) - len(log.writes)
+        terms = max(seen.term for seen in log.sightings)
+        fewest = most - (len(log.attempts) - len(log.writes)) - _ENTRIES_PER_TERM * terms
+        # Each client's last write may come after the observer's.
+        if not (
+            fewest <= operations and operations - self._unknown_operations() <= acknowledged <= most + CLIENT_COUNT
+        ):
+            yield f"wrong count: {acknowledged} of {operations} operations acknowledged, {fewest} to {most} in the log"
+
+    def _unknown_operations(self):
+        histories = self._trial.report.histories.values()
+        return sum(operation.returned is None for history in histories for operation in history)
+
+
+def compare(trial):
+    """Assert that the run's JSON and `Cluster.figures` agree with the observer. Return whether that's conclusive."""
+    comparisons = [Comparison(trial, figures) for figures in (trial.report.plain()["figures"], trial.figures.plain())]
+    problems = dict.fromkeys(problem for comparison in comparisons for problem in comparison.disagreements())
+    title = f"{trial.case}, {trial.tier}, seed {trial.seed}: {trial.report.story}"
+    assert not problems, "\n".join([title, *problems])
+    return all(comparison.is_conclusive() for comparison in comparisons)

@@ -1,0 +1,119 @@
+"""The figures that a run reports agree with an outside observer. `outside/` has the observer and the comparison."""
+
+from copy import deepcopy
+from functools import cache
+from zlib import crc32
+
+import pytest
+
+from raftsim.faults.catalog import FAULTS
+from tests.depth import scaled
+from tests.scenario.outside.cases import CLIENTS, IDLE, LEADER, PUTS, QUORUM, Case, all_cases, variants
+from tests.scenario.outside.comparison import Comparison, compare
+from tests.scenario.outside.connections import AGENT, LIVE, PROTOCOL
+from tests.scenario.outside.trial import run_trial
+
+pytestmark = pytest.mark.integration
+
+LIVE_ATTEMPTS = 6
+
+
+def runs_before_merge(case, tier):
+    """Every fault runs on every tier. The other combinations are soak tests."""
+    if case.kind is None:
+        return case.load == PUTS or tier == PROTOCOL
+    if case.load != PUTS:
+        return case.action == "isolate" and (case.target == LEADER or tier == PROTOCOL)
+    if tier == PROTOCOL:
+        return case.target == LEADER or (case.target == QUORUM and not case.variant)
+    # The example is harsh enough if it stops the server or its disk.
+    is_harsh = case.kind.interrupts_service or case.kind.needs_files
+    return case.target == LEADER and case.variant == ("" if is_harsh else [*variants(case.kind)][-1])
+
+
+def rows(tier):
+    return [
+        pytest.param(case, id=str(case), marks=() if runs_before_merge(case, tier) else pytest.mark.soak)
+        for case in all_cases()
+        if tier != LIVE or case.can_run_live
+    ]
+
+
+def check_simulated(case, tier, seeds):
+    for number in range(seeds):
+        assert compare(run_trial(case, tier, crc32(str(case).encode()) + number)), "the figures are too imprecise"
+
+
+@pytest.mark.parametrize("case", rows(PROTOCOL))
+def test_protocol_tier(case):
+    check_simulated(case, PROTOCOL, scaled(1))
+
+
+@pytest.mark.parametrize("case", rows(AGENT))
+def test_agent_tier(case):
+    check_simulated(case, AGENT, scaled(1))
+
+
+@pytest.mark.live
+@pytest.mark.parametrize("case", rows(LIVE))
+def test_live(case):
+    # A disagreement fails immediately. A trial is only repeated if the machine was too busy for it to prove anything.
+    assert any(compare(run_trial(case, LIVE, seed)) for seed in range(LIVE_ATTEMPTS)), "no trial was precise enough"
+
+
+@pytest.mark.parametrize("tier", [PROTOCOL, AGENT, LIVE])
+def test_every_fault_is_compared_before_a_merge(tier):
+    assert {case.action for case in all_cases() if runs_before_merge(case, tier)} >= set(FAULTS)
+
+
+@cache
+def isolation(load):
+    return run_trial(Case("isolate", LEADER, load=load), PROTOCOL, 1)
+
+
+def first_outage(figures):
+    return figures["outages"][0]
+
+
+def moved(period, start_s=0.0, length_s=0.0):
+    period["start_s"] += start_s
+    period["length_s"] += length_s
+
+
+@pytest.mark.parametrize(
+    ("load", "corrupt", "problem"),
+    [
+        (PUTS, lambda figures: figures["outages"].clear(), "missed outage"),
+        (PUTS, lambda figures: moved(first_outage(figures), 0.06, -0.06), "missed outage"),
+        (PUTS, lambda figures: moved(first_outage(figures), -0.03, 0.03), "false outage"),
+        (PUTS, lambda figures: moved(first_outage(figures), length_s=0.03), "false outage"),
+        (PUTS, lambda figures: figures.update(no_leader_s=0.0), "wrong total"),
+        (PUTS, lambda figures: figures.update(first_leader_s=figures["end_s"]), "wrong first leader"),
+        (PUTS, lambda figures: first_outage(figures).update(fault=None), "wrong fault"),
+        (PUTS, lambda figures: first_outage(figures)["fault"].update(name="crash"), "wrong fault"),
+        (PUTS, lambda figures: first_outage(figures).update(next_leader="n9"), "wrong leader"),
+        (PUTS, lambda figures: moved(figures["write_stall"], length_s=-0.1), "short stall"),
+        (PUTS, lambda figures: moved(figures["write_stall"], length_s=0.15), "long stall"),
+        (PUTS, lambda figures: figures.update(elections=1), "wrong elections"),
+        (PUTS, lambda figures: figures.update(acknowledged_writes=figures["acknowledged_writes"] + 5), "wrong count"),
+        (CLIENTS, lambda figures: figures["write_stall"].update(start_s=0.0), "long stall"),
+        (
+            CLIENTS,
+            lambda figures: figures.update(acknowledged_writes=figures["acknowledged_writes"] // 2),
+            "wrong count",
+        ),
+        (IDLE, lambda figures: moved(first_outage(figures), 0.15, -0.15), "missed outage"),
+        (IDLE, lambda figures: moved(first_outage(figures), length_s=0.15), "missed outage"),
+        (IDLE, lambda figures: figures.update(write_stall={"start_s": 1.0, "length_s": 0.0}), "wrong stall"),
+    ],
+)
+def test_comparison_rejects_a_wrong_figure(load, corrupt, problem):
+    trial = isolation(load)
+    figures = deepcopy(trial.report.plain()["figures"])
+    corrupt(figures)
+    assert any(found.startswith(problem) for found in Comparison(trial, figures).disagreements())
+
+
+def test_a_vague_figure_is_inconclusive():
+    trial = isolation(PUTS)
+    assert not Comparison(trial, trial.report.plain()["figures"] | {"precision_s": 0.2}).is_conclusive()
