@@ -26,6 +26,10 @@ class Dns:
         """Replace a name's addresses. Without any, the name no longer exists."""
         self._records[hostname] = ips
 
+    def records(self, host: str) -> tuple[str, ...]:
+        """Return the addresses of a hostname or an IP address, without any delay or fault."""
+        return self._records.get(host, (host,))
+
     def slow(self, delay_s: float, host: str = _ALL_HOSTS) -> None:
         self._record_fault("dns", host, "slow", repr(delay_s))
         self._delays_s[host] = delay_s

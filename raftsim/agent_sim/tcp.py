@@ -58,6 +58,9 @@ class Subnet:
         self.on_send = on_send
         self.interfaces: dict[str, Interface] = {}
         self.unroutable: Counter[str] = Counter()  # These hosts can't open or receive new connections.
+        self.balancers: dict[
+            str, Callable[[str], str]
+        ] = {}  # by IP address. Each maps a host's name to a backend's IP.
 
 
 class Interface:
@@ -94,7 +97,8 @@ class Interface:
     def connect(self, src: str, dst: str, port: int, on_open: Callable[[int], None]) -> End:
         """Start connecting to the IP address `dst`. `on_open` is called with 0 or an `errno` value."""
         del src  # The source is always this host.
-        end = End(self, dst, port)
+        balancer = self.subnet.balancers.get(dst)
+        end = End(self, dst if balancer is None else balancer(self.name), port)
         end.open(on_open)
         return end
 

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator,
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from ipaddress import IPv4Network
+from random import Random
 from typing import Any, Final, Self, TypeVar
 
 from raftsim.agent_sim.agent_host import CONFIG_FILE, AgentHost
@@ -255,27 +256,42 @@ class AgentWorld:
         self.dns.publish(self.hostname(name), host.ip)
 
     def add_region(self, name: str) -> str:
-        """Start the only server of a region without ACLs, and return its URL. Its host has the region's name.
+        """Start the only server of a region without ACLs, and return its URL. Its host has the region's name."""
+        self.add_outsider(name, {"region": name, "server.bootstrap_expect": 1})
+        return f"http://{self.hosts[name].ip}:{HTTP_PORT}"
 
-        It isn't one of `servers`, and observers don't get its events.
+    def add_outsider(self, name: str, config: Mapping[str, Any], ip: str = "") -> Recorder:
+        """Start an agent that isn't one of `servers`, but has their gossip key and Raft protocol.
+
+        The world's observers don't get its events. Returns the recorder that does.
         """
         recorder = Recorder(self.timeline, ())
         recorder.output = self.recorder.output
         recorder.invariants.violations = self.recorder.invariants.violations
         environment = replace(self._environment, recorder=recorder)
-        host = self.hosts[name] = AgentHost(name, next(self._free_ips), environment, DiskModel())
+        host = self.hosts[name] = AgentHost(name, ip or next(self._free_ips), environment, DiskModel())
         values = {
             "name": name,
-            "region": name,
             "data_dir": DATA_DIR.as_posix(),
             "bind_addr": host.ip,
             "server.enabled": True,
-            "server.bootstrap_expect": 1,
             **{key: self._shared_config.get(key) for key in ("server.encrypt", "server.raft_protocol")},
+            **config,
         }
         host.config_files.write(CONFIG_FILE, json.dumps(_nested(values)).encode())
         host.start()
-        return f"http://{host.ip}:{HTTP_PORT}"
+        return recorder
+
+    def add_balancer(self, ip: str, backends: Callable[[], Sequence[str]]) -> None:
+        """Send each host's connections to `ip` to the servers in `backends()` in turn, which may include that host."""
+        turns: dict[str, int] = {}
+
+        def choose(source: str) -> str:
+            names = backends()
+            turn = turns[source] = turns.get(source, Random(f"{self.seed}/{ip}/{source}").getrandbits(16)) + 1
+            return self.servers[names[turn % len(names)]].ip if names else ip
+
+        self._environment.subnet.balancers[ip] = choose
 
     def move(self, name: str, ip: str = "") -> str:
         """Power off a server, give it `ip` or an unused address, and return the address. This doesn't update DNS."""

@@ -4,11 +4,13 @@
 - `planning.py`: generates and validates plans
 - `cluster_setup.py`: the settings and lasting conditions of a run
 - `storm_faults.py`: the faults, including those of the catalog
+- `milestones.py`: the brief states that a run counts, and that a fault can wait for
+- `strangers.py`: other people's servers, at the addresses that the cluster has vacated
 - `procedures.py`: the operator's procedures, and ordinary mistakes in them
 - `drills.py`: what a healthy cluster must get through without losing its quorum
 - `degraded.py`: the drill that operates a cluster during a lasting fault
 - `availability.py`: what a connected majority must do before the repair
-- `excuses.py`: the documented limits that exempt a run from a check
+- `excuses.py`: the documented limits that a run meets, some of which switch a check off
 - `cluster_operator.py`: the operator's requests, which bring the membership in line with the deployment
 - `deployment.py`: which servers should run, and their configuration files
 - `stored_logs.py`: what the disks hold, and whether that's enough to elect a leader
@@ -19,8 +21,8 @@
 A needless repair could hide a bug, so the operator follows these rules:
 
 - If a server lists another in `retry_join`, the operator adds it only if the operator may have removed it.
-- To apply new join settings, it only restarts servers that aren't members, or that lack the logs or addresses to elect
-  a leader.
+- To apply new join settings, it only restarts non-members whose old join list leads to no running member, and servers
+  that lack the logs or addresses to elect a leader.
 - It wipes a disk that the agent refuses, or that has another history, only if the plan may have caused that.
 - It uses `peers.json` only if the disks can't elect a leader, and the plan may have caused that. If no member has data
   left, it starts an empty cluster instead.

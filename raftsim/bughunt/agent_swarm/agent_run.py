@@ -14,11 +14,12 @@ from raftsim.agent_sim.client_context import ClientContext
 from raftsim.agent_sim.host import SIGKILL
 from raftsim.agent_sim.traced_events import TracedEvents
 from raftsim.agent_sim.world import AgentWorld
-from raftsim.bughunt.agent_swarm import availability, excuses, repair
+from raftsim.bughunt.agent_swarm import availability, excuses, milestones, repair, strangers
 from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, Operator
 from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.drills import run_drill
+from raftsim.bughunt.agent_swarm.milestones import MILESTONES
 from raftsim.bughunt.agent_swarm.oracle import oracle
 from raftsim.bughunt.agent_swarm.planning import OPERATIONS, STORM_S, USER, generate, validate
 from raftsim.bughunt.agent_swarm.procedures import bootstrap, start_servers
@@ -35,7 +36,15 @@ from raftsim.trace.file import Header
 __all__ = ["FACTS", "STORM_S", "AgentRun", "execute", "generate", "record", "trace_header", "validate"]
 
 _FINISHED: Final = {name: f"{name} finished in the storm" for name in OPERATIONS}
-FACTS: Final = (*_FINISHED.values(), availability.SERVED, *repair.FACTS, *oracle.FACTS)
+FACTS: Final = (
+    *_FINISHED.values(),
+    *(milestone.fact for milestone in MILESTONES.values()),
+    strangers.MOVED_IN,
+    *availability.FACTS,
+    *repair.FACTS,
+    *oracle.FACTS,
+    excuses.CHECK_OFF,
+)
 STAYS_UP: Final = "stays up"
 
 _TOKEN: Final = "5ec2e700-0000-4000-8000-000000000000"
@@ -77,6 +86,7 @@ class AgentRun:
         self.setup = setup = Setup(**plan.setup)
         self._started: set[str] = set()  # These servers have had time to install their signal handlers.
         self._armed: list[tuple[Step, list[str]]] = []  # faults that wait for an event on one of their servers
+        self._aimed: list[Step] = []  # faults that wait for a milestone on any server
         self._events = self._requests = 0
         names = [f"n{number + 1}" for number in range(setup.servers)]
         self.world = AgentWorld(
@@ -94,6 +104,7 @@ class AgentRun:
         self.oracle.token = _TOKEN if setup.acl else ""
         self.deployment = Deployment(self.world, setup)
         self.oracle.addresses = self.deployment.members
+        self.oracle.truth.dead_after_s = setup.dead_after_s
 
     def execute(self) -> RunResult:
         try:
@@ -111,7 +122,9 @@ class AgentRun:
         return self._result("pass", "", "")
 
     def _result(self, verdict: Verdict, check: str, text: str) -> RunResult:
-        facts = dict(sorted((self.deployment.facts + self.oracle.facts).items()))
+        counts = self.deployment.facts + self.oracle.facts
+        counts[excuses.CHECK_OFF] = sum(counts[excuse] for excuse in excuses.EXCUSES)
+        facts = dict(sorted((+counts).items()))
         world = self.world
         return RunResult(
             verdict, check, text, facts, self.plan.setup, self._requests, self._events, world.now, world.digest
@@ -122,6 +135,8 @@ class AgentRun:
     def _observe(self, event: Event) -> None:
         self._events += 1
         self.oracle.observe(event)
+        if event.kind in milestones.KINDS:
+            self._count_milestones(event)
         if self._armed:
             self._trigger(event)
         if event.kind == REQUEST:
@@ -172,6 +187,7 @@ class AgentRun:
 
     def _schedule(self) -> None:
         timeline = self.world.timeline
+        strangers.Strangers(self.deployment, self.oracle.truth).start()
         for step in self._steps():
             if step.action == USER:
                 timeline.at(step.at_s, self._start_user, step)
@@ -186,12 +202,30 @@ class AgentRun:
         self.oracle.start_user(f"c{step.number}", dict(step.arguments))
 
     def _arm(self, step: Step) -> None:
-        names = self.deployment.select(step.arguments["servers"], self.plan.random_for(step))
-        self.deployment.last_faulted = names
-        if step.arguments["trigger"] == NOW:
-            self._inject((step, names))
+        trigger = step.arguments["trigger"]
+        if trigger == NOW:
+            self._fire(step)
+        elif trigger in MILESTONES:
+            self._aimed.append(step)
         else:
-            self._armed.append((step, names))
+            self._armed.append((step, self._select(step)))
+
+    def _select(self, step: Step) -> list[str]:
+        self.deployment.last_faulted = self.deployment.select(step.arguments["servers"], self.plan.random_for(step))
+        return self.deployment.last_faulted
+
+    def _fire(self, step: Step) -> None:
+        self._inject((step, self._select(step)))
+
+    def _count_milestones(self, event: Event) -> None:
+        """Each occurrence fires at most one fault, once the server has finished its turn."""
+        run = self.oracle.truth.running.get(event.node)
+        for name in milestones.reached(event.kind, *run.views[-2:]) if run else ():
+            self.deployment.facts[MILESTONES[name].fact] += 1
+            step = next((step for step in self._aimed if step.arguments["trigger"] == name), None)
+            if step is not None and event.time < self.plan.storm_s:
+                self._aimed.remove(step)
+                self.world.timeline.at(event.time, self._fire, step)
 
     def _trigger(self, event: Event) -> None:
         for armed in list(self._armed):
@@ -243,6 +277,8 @@ class AgentRun:
         steps = [step for step in self._steps() if step.action in OPERATIONS]
         bootstrap_end_s, *ends_s = [*(step.at_s for step in steps), self.plan.storm_s]
         async with self._working_until(bootstrap_end_s):
+            if self.setup.calm_start:  # The others would otherwise wait for `retry_interval` to find the seed server.
+                self.deployment.start(self.deployment.members[0])
             await start_servers(operator, self.deployment.members)
             await operator.until(operator.reconcile)
         for step, end_s in zip(steps, ends_s, strict=True):

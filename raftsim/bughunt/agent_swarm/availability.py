@@ -8,7 +8,7 @@ from functools import partial
 from itertools import permutations
 from typing import Final
 
-from raftsim.bughunt.agent_swarm import excuses
+from raftsim.bughunt.agent_swarm import excuses, exits
 from raftsim.bughunt.agent_swarm.cluster_operator import Operator
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.oracle.ledger import Ledger
@@ -18,6 +18,9 @@ from raftsim.bughunt.agent_swarm.storm_faults import FAULTS, cut
 from raftsim.raft.config import Config
 
 SERVED: Final = "a majority served before the repair"
+TOOK_OUT: Final = "a majority served with a server taken out"
+TOOK_OUT_VOTER: Final = "a majority served with a voter taken out"
+FACTS: Final = (SERVED, TOOK_OUT, TOOK_OUT_VOTER)
 SERVICE_S: Final = 30.0  # allows for connections that the storm left hanging to time out
 
 _START_S: Final = 0.001  # A server applies peers.json when it starts.
@@ -35,7 +38,7 @@ async def check_majority(operator: Operator) -> None:
         deployment.facts[excuses.NOT_BOOTSTRAPPED] += 1
         return
     configs = _configs_in_force(operator, ledger, logs)
-    intact = [log for log in logs if log.name not in deployment.refusals]
+    intact = [log for log in logs if _is_intact(deployment, ledger, log)]
     moved = [log for log in intact if deployment.has_old_address(log, logs)]
     chosen = [log for log in intact if log not in moved or not deployment.has_outdated_settings(log.name)]
     if not is_quorum(chosen, configs):
@@ -44,7 +47,8 @@ async def check_majority(operator: Operator) -> None:
     for log in operator.rng.sample(chosen, len(chosen)):
         if is_quorum(rest := [other for other in chosen if other is not log], configs):
             chosen = rest
-    outage = _take_out(deployment, sorted(set(deployment.running) - {log.name for log in chosen}))
+    others = sorted(set(deployment.running) - {log.name for log in chosen})
+    outage = _take_out(deployment, others)
     next(outage, None)
     await operator.reconnect()
     task = f"serving with {', '.join(sorted(log.name for log in chosen))}"
@@ -53,6 +57,10 @@ async def check_majority(operator: Operator) -> None:
             await operator.until(partial(_find_service_problem, operator, ledger, log))
     await _check_connections(operator, chosen)
     deployment.facts[SERVED] += 1
+    if deployment.setup.minority != "up":
+        taken_out = [log for log in logs if log.name in others]
+        deployment.facts[TOOK_OUT] += len(taken_out)
+        deployment.facts[TOOK_OUT_VOTER] += sum(any(map(log.has_vote_in, configs)) for log in taken_out)
     next(outage, None)
 
 
@@ -64,6 +72,14 @@ async def _start_servers(operator: Operator) -> str:
     hosts = operator.world.servers
     stopping = (name for name in hosts if hosts[name].is_stopping or name in deployment.interrupted)
     return next((f"{name} is still stopping" for name in stopping if hosts[name].process is not None), "")
+
+
+def _is_intact(deployment: Deployment, ledger: Ledger, log: StoredLog) -> bool:
+    """A recovery's survivor can no longer refuse its data once it has an entry that its new history committed."""
+    refusals = deployment.refusals.get(log.name)
+    if refusals != (exits.NEWER_THAN_LEADER,):
+        return refusals is None
+    return not ledger.latest.is_inherited and log.end[0] == ledger.latest.entry.term
 
 
 def _configs_in_force(operator: Operator, ledger: Ledger, logs: Sequence[StoredLog]) -> set[Config]:

@@ -245,11 +245,11 @@ class Operator:
         return f"promoting {name} {describe(reply)}"
 
     async def _add(self, name: str, peers: list[MemberStatus]) -> str:
-        if self.deployment.has_outdated_settings(name):
+        if self.deployment.needs_new_join_list(name, {peer["id"] for peer in peers}):
             self.deployment.facts[excuses.NEW_SETTINGS] += 1
             self.deployment.restart(name)
             return f"{name} is restarting"
-        if self.deployment.joins_on_its_own(name):
+        if self.deployment.asks_to_join(name):
             return f"{name} hasn't joined"
         for peer in peers:
             if peer["address"] == self.world.rpc_address(name):

@@ -27,11 +27,12 @@ LOCAL: Final = "local"  # raftsim.servers, and raftsim.join for later servers, a
 SERF_PORT: Final = 4648
 SOMETIMES: Final = (False, False, True)
 _SLOW_SYNC_S: Final = 0.05
+_BOOTSTRAP_S: Final = 2.5
 _TUNED_SHARE: Final = 0.6
 _IMPAIRED_SHARE: Final = 0.35
 
 _LAYOUT: Final[Choices] = {
-    "servers": (1, 2, 3, 3, 3, 3, 3, 4, 5),
+    "servers": (1, 2, *[3] * 14, 4, 4, 5, 5),
     "bootstrap": (RETRY_JOIN, RETRY_JOIN, SERF, SEED, DNS, BY_HAND, LISTED, LOCAL),
     "raft_protocol": (2, 3),
     "hostnames": SOMETIMES,
@@ -42,7 +43,10 @@ _LAYOUT: Final[Choices] = {
     "promotes_by_hand": SOMETIMES,
     "slot_s": SLOTS_S,
     "join_limit": (*["none"] * 6, "start_join", "retry_max"),
-    "minority": ("up", "crash", "power_off", "cut"),
+    "minority": ("up", *("crash", "power_off", "cut") * 6),
+    "balancer": (False, False, False, True),
+    "strangers": ("none", "none", "idle", "idle", "spare", "bootstrapping", "bootstrapping", "running"),
+    "calm_start": (False, *[True] * 5),
 }
 _TUNING: Final[Choices] = {
     "snapshot_threshold": (0, 4, 10, 30),
@@ -76,6 +80,9 @@ class Setup:
     slot_s: float = SLOT_S
     join_limit: str = "none"  # the setting that limits a server's attempts to join
     minority: str = "up"  # what happens to the other servers while a majority must serve
+    balancer: bool = False  # whether a load balancer's address replaces the join lists after the bootstrap
+    strangers: str = "none"  # the kind of server that takes over vacated addresses
+    calm_start: bool = False  # whether the seed server starts first, and the generator lets the bootstrap finish
     snapshot_threshold: int = 0  # 0 for the default
     short_waits: bool = False
     autopilot: bool = True
@@ -100,6 +107,13 @@ class Setup:
     def lookup_outlasts_dead_after(self) -> bool:
         """Whether autopilot may rightly remove a new server before DNS lets it connect."""
         return self.lookup_s > self.dead_after_s
+
+    @property
+    def calm_s(self) -> float:
+        """When the storm starts. A bootstrap usually takes less time."""
+        return (
+            round(_BOOTSTRAP_S + 3 * self.lookup_s + 10 * (self.delay_s + self.sync_s), 1) if self.calm_start else 0.0
+        )
 
     @property
     def network(self) -> NetworkModel:

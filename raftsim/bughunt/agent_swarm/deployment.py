@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import uuid
 from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections.abc import Callable, Collection, Iterable
 from random import Random
 from typing import Any, Final
 
@@ -20,6 +20,7 @@ from raftsim.network.link_faults import LinkFaults
 ONE: Final = ("leader", "follower", "any")
 GROUPS: Final = (*ONE, *ONE, "changing", "changing", "same", "minority", "majority", "founders", "added", "all")
 _SERVICE_NAME: Final = "servers.test"
+_BALANCER_IP: Final = "10.3.0.1"
 _RETRY_JOIN: Final = "server.server_join.retry_join"
 _RETRY_MAX: Final = 2
 _RESTART_S: Final = 0.1
@@ -61,15 +62,31 @@ class Deployment:
         self.has_had_leader = False
         self.was_recovered = False
         self.facts: Counter[str] = Counter()
+        self.before_start: Callable[[], None] = lambda: None  # called once a server has its new settings
         self._initial_addresses: dict[str, str] = {}
+        self._old_ips: set[str] = set()
         self._moved: set[str] = set()  # The logs may have an earlier address for these servers.
         self._ever_moved: set[str] = set()
         self._loaded_settings: dict[str, dict[str, Any]] = {}
         self.plan_bootstrap()
+        world.add_balancer(_BALANCER_IP, self._backends)
 
     @property
     def running(self) -> list[str]:
         return [name for name in self.world.names if self.world.is_up(name)]
+
+    def _backends(self) -> list[str]:
+        return list(filter(self.world.is_up, self.members))
+
+    def vacated_ips(self) -> set[str]:
+        """Return the IP addresses that servers have had, and that no member or running server has now."""
+        hosts = self.world.servers
+        in_use = {
+            host.ip
+            for name, host in hosts.items()
+            if host.interface.has_power or name in self.enabled or name in self.members
+        }
+        return {*self._old_ips, *(host.ip for host in hosts.values())} - in_use
 
     def id_of(self, name: str) -> str:
         """Return a running server's ID, or "" if it's down."""
@@ -138,6 +155,7 @@ class Deployment:
         self._gave_up.discard(name)
         host = self.world.servers[name]
         host.link_faults = host.link_faults or LinkFaults()
+        self.before_start()
         self.world.restart(name)
 
     def revive(self, names: Iterable[str]) -> None:
@@ -206,6 +224,8 @@ class Deployment:
 
     def move(self, name: str, ip: str = "") -> None:
         """Give a server `ip` or an unused IP address, and leave it down."""
+        if not self.setup.hostnames:  # Otherwise, DNS caches may lead a current name to the old address.
+            self._old_ips.add(self.world.servers[name].ip)
         self.world.move(name, ip)
         if ip and not self.setup.hostnames:
             self.reused_addresses.add(self.world.rpc_address(name))
@@ -254,15 +274,45 @@ class Deployment:
     def has_outdated_settings(self, name: str) -> bool:
         return self._loaded_settings.get(name) != self._join_settings(name)
 
+    def needs_new_join_list(self, name: str, peer_ids: Collection[str]) -> bool:
+        """Return whether a server's settings have changed, and its old join list leads to none of the running peers."""
+        dns, hosts = self.world.dns, self.world.servers
+        ips = {ip for address in self._loaded_join_list(name) for ip in dns.records(address.rpartition(":")[0])}
+        if _BALANCER_IP in ips:
+            ips.update(hosts[backend].ip for backend in self._backends())
+        leads_to_peer = any(hosts[other].ip in ips and self.id_of(other) in peer_ids for other in self.running)
+        return self.has_outdated_settings(name) and not leads_to_peer
+
     def joins_on_its_own(self, name: str) -> bool:
-        others = set(self._join_list(name)) - {self.world.rpc_address(name)}
-        return bool(others) and name not in self.removed
+        """Return whether a server will ask to join after its next start."""
+        return self._asks_through(name, self._join_list(name))
+
+    def asks_to_join(self, name: str) -> bool:
+        """Like `joins_on_its_own`, for the process that's running."""
+        return self._asks_through(name, self._loaded_join_list(name))
+
+    def _asks_through(self, name: str, join_list: Iterable[str]) -> bool:
+        return bool(set(join_list) - {self.world.rpc_address(name)}) and name not in self.removed
+
+    def _loaded_join_list(self, name: str) -> list[str]:
+        settings = self.world.settings(name)
+        return settings[_RETRY_JOIN] or settings.get("server.server_join.start_join") or []
+
+    def loaded_addresses(self, name: str) -> list[str]:
+        """Return the addresses in the configuration that a server last started with."""
+        initial_servers = self.world.settings(name).get("raftsim.servers") or ()
+        return [*self._loaded_join_list(name), *(server["address"] for server in initial_servers)]
+
+    @property
+    def _uses_balancer(self) -> bool:
+        """The manual's guarantees for a bootstrap need addresses that always lead to the same servers."""
+        return self.setup.balancer and self.has_had_leader
 
     def _join_settings(self, name: str) -> dict[str, Any]:
-        style, is_founder = self.setup.bootstrap, name in self.founders
+        style, is_founder = self.setup.bootstrap, name in self.founders and not self._uses_balancer
         lists_servers = style in (LISTED, LOCAL)
         expect = len(self._initial_addresses) if is_founder else 0
-        if self.setup.updates_expect and not lists_servers and len(self.members) > 1:
+        if self.setup.updates_expect and not lists_servers and len(self.members) > 1 and not self._uses_balancer:
             expect = len(self.members)
         join_list = self._join_list(name)
         return {
@@ -284,6 +334,8 @@ class Deployment:
     def _join_list(self, name: str) -> list[str]:
         style = self.setup.bootstrap
         addresses = [self.world.rpc_address(member) for member in self.members]
+        if self._uses_balancer and name not in self._moved:
+            return [f"{_BALANCER_IP}:{RPC_PORT}"]
         if style == DNS:
             survivor = addresses[:1] if self.was_recovered else []  # as the manual requires
             return [f"{_SERVICE_NAME}:{RPC_PORT}", *survivor]

@@ -1,4 +1,8 @@
-"""The documented limits that exempt a run from a check, or that let the operator help. Each is counted as a fact."""
+"""The documented limits that a run can meet. Each is counted as a fact.
+
+An excuse switches a check off, so it could hide a bug. An expected event is behavior that the manual promises, and the
+swarm has checked its cause. The facts are JSON keys in the output of `raftsim sweep`, and LABELS has display text.
+"""
 
 from __future__ import annotations
 
@@ -17,19 +21,18 @@ SLOW_SHUTDOWN: Final = "excused: a shutdown timed out under faults or slow disks
 RETURN_AFTER_RESTART: Final = "excused: a removed server returned after a restart"
 RETURN_AFTER_SILENCE: Final = "excused: a removed server returned after being unreachable"
 UNKNOWN_RELEASE: Final = "excused: a member's release was unknown during a removal"
+CHECK_OFF: Final = "a check was switched off"  # by any of the EXCUSES
 
-FACTS: Final = (
+EXPECTED: Final = (DISK_EXIT, GAVE_UP, SOLE_FOUNDER, RETURN_AFTER_RESTART, RETURN_AFTER_SILENCE)
+EXCUSES: Final = (
     NOT_BOOTSTRAPPED,
     NO_MAJORITY,
     UNKNOWN_ADDRESSES,
     NEW_SETTINGS,
     ADDED_BACK,
     PROMOTED_AGAIN,
-    DISK_EXIT,
-    GAVE_UP,
-    SOLE_FOUNDER,
     SLOW_SHUTDOWN,
-    RETURN_AFTER_RESTART,
-    RETURN_AFTER_SILENCE,
     UNKNOWN_RELEASE,
 )
+FACTS: Final = (*EXPECTED, *EXCUSES)
+LABELS: Final = {fact: fact.replace("excused:", "expected:" if fact in EXPECTED else "check off:") for fact in FACTS}

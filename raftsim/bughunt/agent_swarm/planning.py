@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from random import Random
 from typing import Any, Final, NamedTuple
 
@@ -12,7 +12,7 @@ from raftsim.bughunt.agent_swarm.oracle.users import draw_users, validate_user
 from raftsim.bughunt.agent_swarm.procedures import MISTAKES, PROCEDURES
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS, NOW
 from raftsim.bughunt.plans.actions import Actions
-from raftsim.bughunt.plans.arguments import check_settings, draw, require_known
+from raftsim.bughunt.plans.arguments import Choices, check_settings, draw, require_known
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.storm.fault_menu import DRAWN_FAULTS, fault_arguments
 
@@ -30,6 +30,22 @@ _FOLLOW_UPS: Final = {
     **dict.fromkeys(("remove", "replace"), "start_retired_server"),
 }
 _RESTART_SHARE: Final = 0.15  # of the faults, so that servers also start while they have one
+_VOTER_CHANGES: Final = ("remove", "replace", "replace_disk")  # Every run can draw one of these.
+_SHRINKING: Final = ("remove", "make_spare")
+_REGROW_SHARE: Final = 0.85  # A cluster with fewer than three servers tolerates no fault.
+# Most storms only lose servers or disks in their first part, so that a majority has something to spare afterward.
+_DISASTERS: Final = ("wipe", "rebuild", "recover", "recover_without_wiping")
+_LOSSES: Final = (*_SHRINKING, *_DISASTERS, "replace_disk", "start_old_disk")
+_LOSS_PERIODS: Final = (0.4, 0.5, 0.5, 0.6, 0.7, 1.0)  # as shares of the storm
+_DISASTER_SHARE: Final = 0.7  # of the runs, whose menus may then include the _DISASTERS
+_AIMED_SHARE: Final = 0.75  # of the runs. Aiming makes other states rarer.
+# The faults that hold up a configuration entry, and the values that replace their usual ones
+_STALLS: Final = ("stall_disk", "stall_disk", "stall_disk", "pause")
+_AIM: Final[Choices] = {
+    "servers": ("leader", "leader", "follower", "majority", "majority"),
+    "for_s": (0.4, 1.0, 2.0, 2.0, 4.0, 8.0),
+    "trigger": ("change", "narrowing", "narrowing", "narrowing"),
+}
 _DRILL_WEIGHTS: Final = {"degraded": 14, "outage": 8, "remove": 5}  # The other drills have a weight of 1.
 
 _Drawn = tuple[float, str, dict[str, Any]]
@@ -44,7 +60,10 @@ def generate(seed: int, storm_s: float = STORM_S) -> RunPlan:
     setup = draw_setup(Random(f"{seed}/setup"))
     setup["drill"] = _draw_drill(Random(f"{seed}/drill"))
     users = [(0.0, USER, description) for description in draw_users(Random(f"{seed}/users"))]
-    drawn = [*users, *_draw_storm(Random(f"{seed}/storm"), storm_s, Setup(**setup))]
+    calm_s = min(Setup(**setup).calm_s, storm_s / 2)
+    storm = [*_draw_storm(Random(f"{seed}/storm"), storm_s - calm_s, Setup(**setup))]
+    storm += _draw_aims(Random(f"{seed}/aims"), storm)
+    drawn = [*users, *((calm_s + at_s, name, arguments) for at_s, name, arguments in storm)]
     steps = [Step(number, round(at_s, 4), name, arguments) for number, (at_s, name, arguments) in enumerate(drawn, 1)]
     steps.sort(key=lambda step: step.at_s)
     return RunPlan("agent", seed, storm_s, setup, tuple(step for step in steps if step.at_s < storm_s))
@@ -57,41 +76,59 @@ def _draw_drill(rng: Random) -> dict[str, Any]:
 
 def _draw_storm(rng: Random, storm_s: float, setup: Setup) -> Iterator[_Drawn]:
     """Use only some of the actions in each run, so that they repeat and combine (Groce et al., "Swarm Testing")."""
-    operations = rng.sample([name for name in OPERATIONS if name not in _FOLLOW_UPS.values()], rng.randint(2, 7))
-    faults = _draw_menu(rng, setup)
+    excluded = {*_FOLLOW_UPS.values(), *(() if rng.random() < _DISASTER_SHARE else _DISASTERS)}
+    operations = rng.sample([name for name in OPERATIONS if name not in excluded], rng.randint(2, 7))
+    operations.append(rng.choice(_VOTER_CHANGES))
+    faults = _draw_menu(rng, setup, excluded)
     most_faults = rng.choice((1, 2, 4, 6))
+    losses_end_s = storm_s * rng.choice(_LOSS_PERIODS)
 
-    def step(time_s: float, action: str, fault: str = "") -> _Drawn:
+    def step(time_s: float, action: str, fault: str = "") -> Iterator[_Drawn]:
+        if action in _LOSSES and time_s > losses_end_s:
+            return
         if action in _FOLLOW_UPS and _FOLLOW_UPS[action] not in operations:
             operations.append(_FOLLOW_UPS[action])
         arguments = draw(_ACTIONS[action].parameters, rng)
         if fault:
             arguments |= _draw_injection(rng, fault)
-        return time_s, action, arguments
+        yield time_s, action, arguments
 
-    at_s = 0.0  # The bootstrap is the first procedure.
+    at_s = 0.0
+    operation = rng.choice(operations) if setup.calm_start else ""  # Otherwise, the bootstrap is the first procedure.
     while at_s < storm_s:
+        if operation:
+            yield from step(at_s, operation)
+        regrows = operation in _SHRINKING and at_s <= losses_end_s and rng.random() < _REGROW_SHARE
         gap_s = rng.choice(_GAPS_S)
         for _ in range(rng.randint(0, most_faults)):
             entry = rng.choice(faults)
             # The phases of a procedure last from a millisecond to many seconds.
             offset_s = rng.choice((10 ** rng.uniform(-3, 0.5), rng.uniform(0, gap_s)))
-            yield step(at_s + offset_s, entry.action, entry.fault)
+            yield from step(at_s + offset_s, entry.action, entry.fault)
             if rng.random() < _RESTART_SHARE:
                 yield at_s + offset_s + rng.uniform(0, 0.5), "crash", {"servers": "same", "for_s": 0.01, "trigger": NOW}
         at_s += gap_s
-        yield step(at_s, rng.choice(operations))
+        operation = "grow" if regrows else rng.choice(operations)
 
 
-def _draw_menu(rng: Random, setup: Setup) -> list[_MenuEntry]:
+def _draw_aims(rng: Random, storm: Sequence[_Drawn]) -> list[_Drawn]:
+    """Return stalls that wait for a configuration entry. Each starts to wait when a procedure starts."""
+    if rng.random() >= _AIMED_SHARE:
+        return []
+    starts_s = [at_s for at_s, action, _ in storm if action in OPERATIONS]
+    chosen_s = rng.sample(starts_s, min(len(starts_s), rng.randint(2, 4)))
+    return [(at_s, rng.choice(_STALLS), draw(_AIM, rng)) for at_s in chosen_s]
+
+
+def _draw_menu(rng: Random, setup: Setup, excluded: Collection[str]) -> list[_MenuEntry]:
     """Choose a run's faults. Each fault in the catalog is as likely as any other action."""
-    entries = [_MenuEntry(name) for name in FAULTS if name != _INJECT]
+    entries = [_MenuEntry(name) for name in FAULTS if name != _INJECT and name not in excluded]
     entries += [_MenuEntry(_INJECT, name) for name in DRAWN_FAULTS]
     if not (setup.hostnames or setup.bootstrap == DNS):
         entries.remove(_MenuEntry("break_dns"))
     menu = rng.sample(entries, rng.randint(1, 6))
-    if rng.random() < 0.25:
-        menu.append(_MenuEntry("wipe"))  # It's the only fault that takes a server back through its first start.
+    if rng.random() < 0.2 and "wipe" not in excluded:
+        menu.append(_MenuEntry("wipe"))  # No other fault takes a server back through its first start.
     if rng.random() < 0.25:
         menu.append(_MenuEntry("interrupt_file"))  # It has the most variations.
     return menu

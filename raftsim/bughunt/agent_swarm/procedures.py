@@ -122,6 +122,21 @@ async def replace(operator: Operator, servers: str, *, joint: bool) -> None:
         deployment.retire(name)
 
 
+@PROCEDURES.add(server=ONE, down_s=(0.1, 1.0, 4.0))
+async def replace_disk(operator: Operator, server: str, down_s: float) -> None:
+    """Unlike the `wipe` fault, this waits until every member is a voter."""
+    await operator.until(operator.reconcile)
+    deployment = operator.deployment
+    if len(deployment.members) < 3:
+        return
+    [name] = _choose(operator, server)
+    deployment.prevent_second_bootstrap([name])
+    deployment.shut_down(name)
+    deployment.take_disk(name)
+    await asyncio.sleep(down_s)
+    deployment.start(name)
+
+
 @PROCEDURES.add(servers=(*ONE, "all"))
 async def move(operator: Operator, servers: str) -> None:
     deployment, setup = operator.deployment, operator.deployment.setup

@@ -17,6 +17,7 @@ from typing import Any, Final
 from raftsim.base import system
 from raftsim.bughunt.agent_swarm.deployment import GROUPS, ONE, Deployment
 from raftsim.bughunt.agent_swarm.file_trap import ERRORS, OTHER_FILES, POWER, FileTrap
+from raftsim.bughunt.agent_swarm.milestones import MILESTONES
 from raftsim.bughunt.plans.actions import Actions
 from raftsim.bughunt.plans.arguments import Choices, Nested, Variants
 from raftsim.bughunt.swarm.fault_parameters import FAULT_PARAMETERS
@@ -35,7 +36,7 @@ _TRIGGERS: Final = (events.WRITE, events.WRITE, events.COMMIT, events.READ, even
 TARGET: Final[Choices] = {
     "servers": GROUPS,
     "for_s": (0.01, 0.1, 0.4, 1.0, 1.0, 2.0, 2.0, 4.0, 8.0, 20.0),
-    "trigger": (*[NOW] * 9, *_TRIGGERS),
+    "trigger": (*[NOW] * 11, *_TRIGGERS, *MILESTONES),
 }
 FAULTS: Final[Actions[Iterator[None]]] = Actions(shared=TARGET)
 

@@ -7,6 +7,7 @@ from typing import Final
 from raftsim.bughunt.mutants.mutant import edit, in_agent_tier, load, mutant, replace
 
 SOURCE: Final = "raftsim before 0.4.0"
+JOINING_SOURCE: Final = "raftsim 0.5.0"
 
 
 @in_agent_tier("rebuilds:client_outlives_rebuild")
@@ -183,3 +184,59 @@ def bootstrap_waits_for_retry() -> None:
     A query doesn't identify its sender's Serf port, so a Nomad-style `retry_join` takes a whole retry interval.
     """
     edit(load("network.discovery_port:DiscoveryPort"), "_round", (" or self._retry_early", ""))
+
+
+@in_agent_tier("swarm_plans:server_added_after_address_reuse")
+@mutant(
+    "B82",
+    "an old configuration captures a stranger",
+    source=JOINING_SOURCE,
+    needs=("membership",),
+    failed_check="strangers stay out",
+)
+def any_dial_invites() -> None:
+    """An empty server joins the cluster of any member that dials it.
+
+    A member that replays the log dials the addresses of removed servers, which may belong to another cluster by then.
+    """
+    edit(load("network.live_server"), "_invitation", ("not is_member", "False"))
+
+
+@in_agent_tier("swarm_plans:stall_during_disk_replacement")
+@mutant(
+    "B83",
+    "a server stays out after its join is rolled back",
+    source=JOINING_SOURCE,
+    needs=("wipe", "disk stall"),
+    failed_check="convergence",
+)
+def rollback_ends_joining() -> None:
+    """A server that loses its membership without a removal record assumes that an operator removed it.
+
+    A rollback leaves no record, so the server never asks to join again.
+    """
+    edit(
+        load("server.unrecorded_removal:UnrecordedRemoval"),
+        "config_changed",
+        ("self._was_removed_from(self._config)", "self._config.address(raft.id)"),
+        ("self._could_be_recorded(self._config)", "raft.config.removal(raft.id)"),
+    )
+
+
+@in_agent_tier("joins:removal_behind_a_balancer")
+@mutant(
+    "B83",
+    "a load balancer's address ends rejoining",
+    source=JOINING_SOURCE,
+    needs=("crash", "membership"),
+    failed_check="service",
+)
+def balancer_ends_joining() -> None:
+    """A server stops asking to join once the only address in its `retry_join` has led to itself.
+
+    A load balancer's address sometimes does that. The server then stays out after autopilot has removed it.
+    """
+    joining = load("agent.joining:Joining")
+    is_self = "other.info.id == self._live.node.id:"
+    edit(joining, "_is_elsewhere", (is_self, f"{is_self}\n        self._gave_up = len(self._config.retry_join) == 1"))
+    edit(joining, "_ask", ("standing.may_ask", "standing.may_ask and not getattr(self, '_gave_up', False)"))

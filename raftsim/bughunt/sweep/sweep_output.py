@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from raftsim.bughunt.agent_swarm import excuses
+from raftsim.bughunt.swarm import coverage
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, VACUOUS
 from raftsim.bughunt.sweep.subjects import Subject
 from raftsim.bughunt.sweep.tally import Tally
@@ -11,6 +13,7 @@ from raftsim.report.sweep_result import SweepResult
 from raftsim.scenario.junit_xml import ERROR, FAILURE, SKIPPED, Case, document
 
 SCHEMA: Final = "raftsim.sweep/1"
+LABELS: Final = {**coverage.LABELS, **excuses.LABELS}  # the display text for the keys of `seen`
 
 
 def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> SweepResult:

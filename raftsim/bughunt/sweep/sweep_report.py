@@ -12,8 +12,8 @@ from raftsim.base.worker_pool import processes
 from raftsim.bughunt.plans.plan_file import PlanFile, plan_text
 from raftsim.bughunt.single_run.plan_run import run_plan_file
 from raftsim.bughunt.single_run.scenario_report import run_with_report
-from raftsim.bughunt.swarm.coverage import LABELS
 from raftsim.bughunt.sweep.subjects import EXCEPTION, ScenarioSubject, Swarm
+from raftsim.bughunt.sweep.sweep_output import LABELS
 from raftsim.report.report_files import save_report, write_report
 from raftsim.report.report_model import Run
 from raftsim.report.sweep_page import index

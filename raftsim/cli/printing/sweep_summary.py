@@ -6,11 +6,11 @@ import json
 from typing import Final
 
 from raftsim.base.phrases import counted
-from raftsim.bughunt.swarm.coverage import LABELS
 from raftsim.bughunt.sweep import seed_result, sweep_output
 from raftsim.bughunt.sweep.seed_result import BLOCKED
 from raftsim.bughunt.sweep.subjects import EXCEPTION
 from raftsim.bughunt.sweep.sweep_job import SweepJob
+from raftsim.bughunt.sweep.sweep_output import LABELS
 from raftsim.bughunt.sweep.tally import OTHERS
 from raftsim.cli.printing.fitted_table import described_list
 from raftsim.cli.printing.results import INDENT, result_line, suggestion

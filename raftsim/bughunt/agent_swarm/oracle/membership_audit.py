@@ -108,7 +108,7 @@ def _check_stays_out(
     elif run is None:
         truth.results.count(excuses.RETURN_AFTER_RESTART)
         return
-    elif run.host in truth.faulty_disks or not (
+    elif _was_stalled(truth, run, start, end) or not (
         truth.were_in_contact(leader, server.id, start, end) or _witness(truth, version, leader, server.id, start, end)
     ):
         truth.results.count(excuses.RETURN_AFTER_SILENCE)
@@ -121,6 +121,12 @@ def _check_stays_out(
         return
     message = f"{back} added {server.id} back, although {removal.call} had removed it and {problem}"
     truth.results.fail(results.LASTING_REMOVALS, back.committed_at, run.host if run else "", message)
+
+
+def _was_stalled(truth: Truth, run: ServerRun, start: float, end: float) -> bool:
+    """Return whether a server's disk had been stalled for about `dead_after` at some time in a period."""
+    stall_s = truth.longest_reading(run.longest_stall_s(start, end))
+    return stall_s > max(truth.dead_after_s - _ALIVE_S, truth.dead_after_s / 2)
 
 
 def _has_met(truth: Truth, version: Version, id: str, others: set[str], time: float) -> bool:

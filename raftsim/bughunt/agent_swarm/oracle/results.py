@@ -32,6 +32,7 @@ LASTING_REMOVALS: Final = "lasting removals"
 CLEANUP: Final = "only dead servers removed"
 OVERLAP: Final = "overlapping votes"
 BOUNDED_LOG: Final = "bounded log"
+STRANGERS: Final = "strangers stay out"
 
 # What a run may exercise. A fact that no run of a search reports shows a gap in the search.
 FACTS: Final = (

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import deque
+from itertools import zip_longest
 from math import inf
 from operator import attrgetter
 from typing import Any, NamedTuple
@@ -12,7 +14,7 @@ from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, Restored
 from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.server.storage.identity import Identity
-from raftsim.trace.events import APPLY, COMMIT, CONFIG, RESTORE, ROLE, WRITE, Event
+from raftsim.trace.events import APPLY, COMMIT, CONFIG, RESTORE, ROLE, SYNCED, WRITE, Event
 
 
 class View(NamedTuple):
@@ -43,6 +45,9 @@ class ServerRun:
         self.address = ""  # where other servers can reach it
         self.waits_to_be_added = False  # whether its settings keep it from asking to join
         self.restored_index = 0
+        self._submitted_at: list[float] = []  # of each write
+        self._synced_at: list[float] = []  # of the durable writes, which are the first ones
+        self._unsynced: deque[int] = deque()  # sequence numbers
         self._snapshot = snapshot = restored.snapshot
         self._entries = dict(enumerate(restored.entries, restored.base_index + 1))
         view = View(now, identity.server_id, term=restored.hard.term)
@@ -58,12 +63,23 @@ class ServerRun:
     def views_since(self, time: float) -> list[View]:
         return self.views[max(0, bisect_left(self.views, time, key=attrgetter("time")) - 1) :]
 
+    def longest_stall_s(self, start: float, end: float) -> float:
+        """Return the longest that a write had been waiting for the disk at any time in a period."""
+        writes = zip_longest(self._submitted_at, self._synced_at, fillvalue=inf)
+        return max((min(synced, end) - submitted for submitted, synced in writes if synced >= start), default=0.0)
+
     def observe(self, event: Event) -> None:
         kind, subject = event.kind, event.subject
         if kind == WRITE:
+            self._submitted_at.append(event.time)
+            self._unsynced.append(subject.seq)
             self._entries.update(enumerate(subject.entries, subject.first_index))
             if subject.chunk is not None and subject.chunk.last:
                 self._snapshot = subject.chunk.meta
+        elif kind == SYNCED:
+            while self._unsynced and self._unsynced[0] <= subject:
+                self._unsynced.popleft()
+                self._synced_at.append(event.time)
         elif kind == APPLY:
             self._update(event, applied_index=subject[0])
         elif kind == COMMIT:

@@ -16,6 +16,7 @@ from raftsim.bughunt.agent_swarm.oracle.server_run import ServerRun, View
 from raftsim.raft.log import Restored
 from raftsim.raft.messages import Install
 from raftsim.raft.roles import LEADER
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.storage.identity import read_identity
 from raftsim.trace.events import COMMIT, CRASH, DELIVER, FAULT, SEND, START, Event
 
@@ -57,6 +58,7 @@ class Truth:
         self.unanswered: Counter[str] = Counter()  # each user's HTTP requests without a response
         self.peak_unanswered: Counter[str] = Counter()
         self.faulty_disks: set[str] = set()  # the hosts that have ever had a disk fault
+        self.dead_after_s = NodeSettings().dead_after_s
         self.deliveries = Deliveries()
         self._hosts: dict[str, str] = {}  # by server ID
         self._empty = self.latest = Ledger("").latest  # `latest` is the last version that any history committed.

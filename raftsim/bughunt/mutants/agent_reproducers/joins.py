@@ -18,6 +18,7 @@ from raftsim.bughunt.mutants.agent_reproducers.steps import (
 )
 from raftsim.trace.events import WRITE, Event
 
+_BALANCER_IP: Final = "10.3.0.1"
 _RETRY_JOIN: Final = "server.server_join.retry_join"
 
 
@@ -96,6 +97,18 @@ def follower_replaced(seed: int) -> None:
         world.run(5)
         names = [member["Name"] for member in json.loads(request(world, leader, "/v1/agent/members"))["Members"]]
         expect(world, len(names) == len(world.names), f"{leader} lists {', '.join(names)}")
+
+
+def removal_behind_a_balancer(seed: int) -> None:
+    with AgentWorld(seed=seed, config={**SHORT_WAITS, "raftsim.dead_after": "5s"}) as world:
+        _, removed, _ = settle(world)
+        world.crash(removed)
+        world.run(8)
+        restarted_at = world.now
+        world.add_balancer(_BALANCER_IP, lambda: [removed] if world.now < restarted_at + 1 else world.names)
+        world.configure(removed, {_RETRY_JOIN: [_BALANCER_IP]})
+        world.restart(removed)
+        request(world, removed, KEY)
 
 
 def bootstrap_through_serf_ports(seed: int) -> None:

@@ -17,24 +17,22 @@ from raftsim.faults.kinds.links import LinkFault
 
 _WRITERS = 2  # The first users of every plan write.
 _HARSH_ACTIONS = ("wipe", "recover_without_wiping", "start_old_disk")
+_UNKNOWN_TO_SITE = ("balancer", "strangers")  # The operator who follows the advice manages neither.
 _NETWORK_FAULTS = ("drop_messages", "reject_connections", "break_dns")  # These aren't in the fault table.
 
 
 def short_plan(seed: int) -> RunPlan:
     """Most storms start after the cluster has data, and most faults outlast the storm."""
     rng = Random(f"{seed}/frozen")
-    plan = generate(seed, rng.uniform(3, 8))
-    delay_s = rng.choice((0, 3, 3, 3, 3))
-    storm_s = plan.storm_s + delay_s
+    plan = generate(seed, rng.uniform(6, 11))
 
     def adjusted(step: Step) -> Step:
-        duration = {"for_s": storm_s} if step.action in FAULTS and rng.random() < 0.75 else {}
-        return replace(step, at_s=step.at_s + delay_s, arguments={**step.arguments, **duration})
+        duration = {"for_s": plan.storm_s} if step.action in FAULTS and rng.random() < 0.75 else {}
+        return replace(step, arguments={**step.arguments, **duration})
 
     users = [step for step in plan.steps if step.action == USER][:_WRITERS]
-    return replace(
-        plan, storm_s=storm_s, steps=(*users, *(adjusted(step) for step in plan.steps if step.action != USER))
-    )
+    setup = {key: value for key, value in plan.setup.items() if key not in _UNKNOWN_TO_SITE}
+    return replace(plan, setup=setup, steps=(*users, *(adjusted(step) for step in plan.steps if step.action != USER)))
 
 
 def harsh_plan(seed: int) -> RunPlan:

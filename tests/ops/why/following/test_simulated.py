@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
+from raftsim.bughunt.plans.plan_file import read_plan
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.ops.why.repair import histories, host_steps, planner, quorum_plan
 from tests.depth import scaled
@@ -19,6 +21,10 @@ def plan_with(*actions: tuple[str, dict], **setup: object) -> RunPlan:
     actions = (("load_data", {"count": 2, "size": 500}), *actions)
     steps = tuple(Step(number, 2.0 * number, *action) for number, action in enumerate(actions, 1))
     return RunPlan("agent", 1, 2.0 * len(actions) + 0.9, setup, steps)
+
+
+def saved_plan(name: str) -> RunPlan:
+    return read_plan(str(Path(__file__).with_name("plans") / f"{name}.yaml")).plan
 
 
 def fault(name: str, servers: str, for_s: float = 20.0, **arguments: str) -> tuple[str, dict]:
@@ -54,19 +60,19 @@ def test_empty_cluster_is_not_kept_instead_of_the_only_data(setup: dict) -> None
 
 
 def test_recovered_cluster_is_kept_instead_of_a_new_one_without_a_quorum() -> None:
-    outcome = follow_in_simulation(harsh_plan(7030))
+    outcome = follow_in_simulation(saved_plan("recovered-and-new-cluster"))
     assert not outcome.problem, outcome.transcript
     assert "you want to keep n2's cluster" in outcome.transcript
 
 
 def test_unused_recovery_is_not_kept_instead_of_later_writes() -> None:
-    outcome = follow_in_simulation(harsh_plan(150))
+    outcome = follow_in_simulation(saved_plan("unused-recovery"))
     assert not outcome.problem, outcome.transcript
     assert "the separate history on n3" in outcome.transcript
 
 
 def test_recovery_with_a_removal_is_kept_instead_of_later_writes() -> None:
-    outcome = follow_in_simulation(harsh_plan(88))
+    outcome = follow_in_simulation(saved_plan("recovery-with-a-removal"))
     assert (outcome.problem, outcome.failed_commands) == ("", []), outcome.transcript
     assert "n6 was removed on request" in outcome.transcript
     assert "accept losing the separate history on n5" in outcome.transcript
@@ -74,15 +80,17 @@ def test_recovery_with_a_removal_is_kept_instead_of_later_writes() -> None:
 
 
 def test_removal_from_before_a_recovery_is_respected() -> None:
-    outcome = follow_in_simulation(short_plan(40134))
+    outcome = follow_in_simulation(saved_plan("removal-before-a-recovery"))
     assert not outcome.problem, outcome.transcript
     assert "> Add n3" in outcome.transcript
     assert "> Add n2" not in outcome.transcript
 
 
-@pytest.mark.parametrize(("seed", "step"), [(17, "faster disk for n2"), (26, "n1, n2, and n3 can write to disk")])
-def test_steps_name_the_disks_to_check(seed: int, step: str) -> None:
-    outcome = follow_in_simulation(harsh_plan(seed))
+@pytest.mark.parametrize(
+    ("name", "step"), [("slow-disk", "faster disk for n2"), ("failing-disks", "n1, n2, and n3 can write to disk")]
+)
+def test_steps_name_the_disks_to_check(name: str, step: str) -> None:
+    outcome = follow_in_simulation(saved_plan(name))
     assert not outcome.problem, outcome.transcript
     assert step in outcome.transcript
 
@@ -123,7 +131,7 @@ def test_needless_recovery_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_needless_loss_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(histories.History, "extends", lambda *_: False)
     with pytest.raises(AssertionError, match="a needless loss"):
-        follow_in_simulation(harsh_plan(150))
+        follow_in_simulation(saved_plan("unused-recovery"))
 
 
 def test_removal_before_a_recovery_does_not_excuse_a_needless_loss(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,0 +1,42 @@
+"""Reproducers that are short plans of the agent swarm, because they need its operator and its checks."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from raftsim.base.tiers import AGENT
+from raftsim.bughunt.agent_swarm.agent_run import execute
+from raftsim.bughunt.plans.run_plan import RunPlan, Step
+from raftsim.check.violation import InvariantViolated, Violation
+
+
+def _run(seed: int, storm_s: float, *steps: tuple[float, str, dict[str, Any]], **setup: Any) -> None:
+    numbered = tuple(Step(number, *step) for number, step in enumerate(steps, 1))
+    result = execute(RunPlan(AGENT, seed, storm_s, {"short_waits": True, "calm_start": True, **setup}, numbered))
+    if result.verdict == "violated":
+        raise InvariantViolated(Violation(result.failed_check, result.virtual_s, "", result.text.partition(" s: ")[2]))
+
+
+def server_added_after_address_reuse(seed: int) -> None:
+    """The new server spends a while in the first configuration, because so many writes follow it."""
+    _run(
+        seed,
+        9,
+        (2, "load_data", {"count": 5, "size": 60_000}),
+        (4, "remove", {"server": "follower", "how": "dead", "times": 1}),
+        (6, "grow", {"count": 1}),
+        bootstrap="by_hand",
+        strangers="bootstrapping",
+        kb_per_s=500,
+    )
+
+
+def stall_during_disk_replacement(seed: int) -> None:
+    """The stall outlasts the join requests that are waiting for a leader."""
+    _run(
+        seed,
+        15,
+        (2, "stall_disk", {"servers": "leader", "for_s": 8.0, "trigger": "narrowing"}),
+        (2, "replace_disk", {"server": "follower", "down_s": 1.0}),
+        raft_protocol=3,
+    )
