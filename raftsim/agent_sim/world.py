@@ -236,6 +236,7 @@ class AgentWorld:
             "server.enabled": True,
             "server.bootstrap_expect": len(self._initial_names),
             "server.server_join.retry_join": [self.rpc_address(other) for other in self._initial_names],
+            "raftsim.fast_first_election": False,  # leaves time to inject faults before the first election
             **self._shared_config,
             **self._own_configs[name],
         }

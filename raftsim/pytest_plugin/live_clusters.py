@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import pytest
 
@@ -76,7 +76,7 @@ def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:
     if spec.machine or in_process:
         pytest.skip(f"{'a custom state machine' if spec.machine else 'in_process'} requires raftsim servers, not {on}")
     try:
-        return replace(spec, program=find_program(on), raft_protocol=3)
+        return replace(spec, program=find_program(on), raft_protocol=3, config={})
     except ClusterError as error:
         pytest.exit(f"--raftsim-on: {error}", pytest.ExitCode.USAGE_ERROR)
 
@@ -93,7 +93,9 @@ def _cluster_options(mark: pytest.Mark | None, directory: Path) -> tuple[Cluster
         )
     pool_options = {key: bool(options.pop(key, False)) for key in ("in_process", "reuse")}
     machine = name_of(options.pop("machine", ""))
-    config = {MACHINE: absolute(resolve_from(directory, machine))} if machine else {}
+    config: dict[str, Any] = {"raftsim.fast_first_election": False}  # as in the virtual fixture
+    if machine:
+        config[MACHINE] = absolute(resolve_from(directory, machine))
     spec = ClusterSpec(**options, http_port=0, rpc_port=0, faults=True, config=config)
     if spec.nodes not in range(1, MAX_SERVERS + 1) or spec.raft_protocol not in {2, 3}:
         raise pytest.UsageError(

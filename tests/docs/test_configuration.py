@@ -65,7 +65,8 @@ def test_default(key: str, text: str) -> None:
 
 def test_schema_defaults_match_settings_classes() -> None:
     config = defaults()
-    assert (config.settings, config.node_settings) == (Settings(), NodeSettings(autopilot=True))
+    assert config.settings == Settings(fast_first_election=True)
+    assert config.node_settings == NodeSettings(autopilot=True)
     assert (config.http_limits, config.rpc_limits) == (HttpLimits(), RpcLimits())
     assert config.tls == TlsSettings()
     assert config.server_dir == Path("/tmp/server")

@@ -61,7 +61,13 @@ _CONDITIONS: Final[Choices] = {
     "sync_s": (0.0005, 0.0005, 0.0005, 0.01, 0.05, 0.5),
     "lookup_s": (0.001, 0.001, 0.3, 5.5),
 }
-CHOICES: Final[Choices] = {**_LAYOUT, **_TUNING, **_CONDITIONS, "final_bootstrap": (False, True)}
+CHOICES: Final[Choices] = {
+    **_LAYOUT,
+    **_TUNING,
+    **_CONDITIONS,
+    "final_bootstrap": (False, True),
+    "fast_first_election": (False, True),
+}
 
 
 @dataclass(frozen=True)
@@ -93,6 +99,7 @@ class Setup:
     sync_s: float = 0.0005
     lookup_s: float = 0.001
     final_bootstrap: bool = False  # whether the run ends by timing the bootstrap of a new cluster
+    fast_first_election: bool = False  # unlike the agent's default, so that plans without this key still replay
     drill: Mapping[str, Any] = field(default_factory=dict)  # the `action` to run after the repair, and its arguments
 
     @property
@@ -138,6 +145,7 @@ class Setup:
             "server.raft_protocol": self.raft_protocol,
             "acl.enabled": self.acl,
             "raftsim.autopilot": self.autopilot,
+            "raftsim.fast_first_election": self.fast_first_election,
             "leave_on_terminate": self.leave_on_terminate,
         }
         if self.bootstrap == SERF:
@@ -169,5 +177,6 @@ def draw_setup(rng: Random) -> dict[str, Any]:
         values |= draw(_CONDITIONS, rng)
         values["hostnames"] |= values["lookup_s"] > Setup.lookup_s  # Slow DNS has no effect otherwise.
     values["final_bootstrap"] = not values.get("short_waits")  # A short retry interval would hide a needless wait.
+    values["fast_first_election"] = rng.choice((False, True))
     defaults = Setup()
     return {key: value for key, value in values.items() if value != getattr(defaults, key)}
