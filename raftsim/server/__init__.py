@@ -11,8 +11,9 @@ subject:
   `history.py`, `regions.py`
 - peers: `peer_messages.py`, `peer_links.py`, `roster.py`, `failure_detector.py`, `rolling_upgrades.py`,
   `graceful_leave.py`
-- membership: `member_records.py` gathers the evidence from `reachability.py` and `server_health.py`,
-  `membership_planner.py` decides, and `autopilot.py` acts. `joining.py` is the joining server's side.
+- membership: `member_records.py` gathers the evidence from `reachability.py`, `follower_links.py`, and
+  `server_health.py`, `membership_planner.py` decides, and `autopilot.py` acts.
+  `joining.py` is the joining server's side.
   `removal_checks.py` has the evidence that a removal waits for.
 - the leader's other work: `leader_duties.py` runs `lock_expiry.py`, `token_expiry.py`, `restore_expiry.py`,
   `root_key_activation.py`, and `initial_config.py`

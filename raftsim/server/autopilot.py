@@ -16,7 +16,6 @@ from typing import Final
 from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER, VOTER
-from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.member_records import MemberRecord, MemberRecords
 from raftsim.server.membership_planner import AUTOPILOT_RULES, PlannedChange, Policy, Records, plan_changes
 from raftsim.server.node_settings import NodeSettings
@@ -41,7 +40,6 @@ class Autopilot:
         machine: WithAutopilot,
         clock: Clock,
         records: MemberRecords,
-        detector: FailureDetector,
         settings: NodeSettings,
         submit: SubmitIf,
         observe: Observer,
@@ -50,7 +48,6 @@ class Autopilot:
         self._machine = machine
         self._clock = clock
         self._records = records
-        self._detector = detector
         self._settings = settings
         self._submit = submit
         self._observe = observe
@@ -134,7 +131,7 @@ class Autopilot:
         return {
             "acts": self._settings.autopilot,
             "healthy": bool(records) and len(healthy) == len(records),
-            "failure_tolerance": failure_tolerance(configs, healthy, self._detector.broken_links(now)),
+            "failure_tolerance": failure_tolerance(configs, healthy, self._records.links(now).broken(healthy)),
             "voters": [record.id for record in voters],
             "servers": [self._server_status(record) for record in records],
             "wishes": [

@@ -52,7 +52,6 @@ class FailureDetector:
         self._rejected: dict[str, tuple[str, float]] = {}  # reason and time of the last rejection, by member ID
         self.exited: dict[str, float] = {}  # when each member's process was found to have exited, until it reconnects
         self._links: dict[str, tuple[PeerInfo, float]] = {}  # the process that each link last reached, and when
-        self._reports: dict[str, tuple[tuple[str, ...], float]] = {}  # each member's last `Ping.silent`, and its time
         self._has_pinged = False
 
     def link_opened(self, info: PeerInfo, now: float) -> None:
@@ -77,22 +76,7 @@ class FailureDetector:
         info = self._links[id][0] if id in self._links else self.roster.info(id)
         return info.join_id if info else ""
 
-    def ping_received(self, ping: Ping, now: float) -> None:
-        if ping.silent and ping.src in self.roster.known:
-            self._reports[ping.src] = ping.silent, now
-        else:
-            self._reports.pop(ping.src, None)
-
-    def broken_links(self, now: float) -> list[tuple[str, str]]:
-        """Return the pairs of other servers in which the first reports that it doesn't hear from the second."""
-        return [
-            (reporter, id)
-            for reporter, (silent, reported_at) in self._reports.items()
-            for id in silent
-            if now - reported_at <= SILENCE_S and self._was_up(reporter, reported_at) and self._was_up(id, reported_at)
-        ]
-
-    def _was_up(self, id: str, time: float) -> bool:
+    def was_up(self, id: str, time: float) -> bool:
         """Return whether another server had been running for long enough to connect to its peers."""
         return id in self._links and time - self._links[id][1] > PING_INTERVAL_S
 

@@ -15,6 +15,7 @@ from raftsim.machine.autopilot_config import WithAutopilot
 from raftsim.raft.membership import has_caught_up, keeps_up
 from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import FailureDetector
+from raftsim.server.follower_links import LinkEvidence
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
 from raftsim.server.reachability import Reachability
@@ -91,6 +92,10 @@ class MemberRecords:
             self._add_health(record, now)
             records[server.id] = record
         return records
+
+    def links(self, now: float) -> LinkEvidence:
+        """Return what's known about the links between the followers."""
+        return self._reachability.links.evidence(self._raft.progress, now)
 
     def sample(self, now: float) -> dict[str, MemberRecord]:
         """Return the current records, and measure from them how long each member's health stays the same."""

@@ -134,7 +134,7 @@ class Node:
         # Requests from clients, and from this server as the leader
         self.router = self._new_router(node_settings, rng, history_id, cluster_id)
         submit = self.router.submit_decision
-        self.autopilot = Autopilot(raft, config, clock, self.records, detector, node_settings, submit, self._observe)
+        self.autopilot = Autopilot(raft, config, clock, self.records, node_settings, submit, self._observe)
         self.duties = LeaderDuties(raft, self.layers, self.autopilot, self.restore_buffer, clock, node_settings, submit)
         self.view = NodeView(self)
 
@@ -174,7 +174,7 @@ class Node:
             self.reachability.receive(message.src, message.probe, self.clock.now())
             self._turn_if_due()
         else:
-            self.failure_detector.ping_received(message, self.clock.now())
+            self.reachability.links.ping_received(message, self.clock.now())
 
     def synced(self, seq: int) -> None:
         """Record that write `seq` and all earlier writes are durable."""

@@ -16,6 +16,7 @@ from math import inf
 from raftsim.raft.config import Server
 from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import SILENCE_S, FailureDetector
+from raftsim.server.follower_links import FollowerLinks, Link
 from raftsim.server.joining import Standing
 from raftsim.server.peer_messages import REMOVALS_SINCE, PeerInfo, Ping, Probe
 from raftsim.server.ports import Network
@@ -32,11 +33,11 @@ class Reachability:
         self._network = network
         self._detector = detector
         self._standing = standing
+        self.links = FollowerLinks(raft.id, detector)
         self._answers: dict[str, Probe] = {}  # each member's latest answer
         self._last_tick = -inf
         self._awake_since = -inf
         self._next_probes = -inf
-        self._links: dict[tuple[str, str], float] = {}  # when each link that's being probed was last known to work
         self._links_probed_at = -inf
 
     def tick(self, now: float) -> None:
@@ -56,33 +57,23 @@ class Reachability:
         silent = [id for id, progress in raft.progress.items() if now - progress.contact > interval_s]
         self._next_probes = now + (interval_s if silent else raft.settings.heartbeat_interval_s)
         self._answers = {id: answer for id, answer in self._answers.items() if id in raft.progress}
+        self.links.keep_only(raft.progress)
         for target in silent:
             probe = self._new_probe(target, now)
             for first_hop in raft.progress:
                 if first_hop == target or self._detector.is_alive(first_hop, now):
                     self._send(first_hop, probe)
 
-    def probe_links(self, links: Iterable[tuple[str, str]], since: float, now: float) -> list[tuple[str, str]]:
-        """Probe links between followers, and return those that aren't known to have worked after `since`.
-
-        Links that can't be probed are assumed to work.
-        """
-        raft = self._raft
-        self._links = {link: self._links.get(link, -inf) for link in links if self._can_probe(link)}
-        unconfirmed = [link for link, worked_at in self._links.items() if worked_at < since]
-        if self._links_probed_at < max(since, now - raft.settings.heartbeat_interval_s):
+    def probe_links(self, links: Iterable[Link], since: float, now: float) -> None:
+        """Probe links between followers, unless that was already done after `since` and within a heartbeat interval."""
+        if self._links_probed_at < max(since, now - self._raft.settings.heartbeat_interval_s):
             self._links_probed_at = now
-            for first_hop, target in unconfirmed:
+            for first_hop, target in links:
                 self._send(first_hop, self._new_probe(target, now))
-        return unconfirmed
 
     def _new_probe(self, target: str, now: float) -> Probe:
         raft = self._raft
         return Probe(raft.id, target, raft.term, raft.round, now, raft.config.address(target) or "")
-
-    def _can_probe(self, link: tuple[str, str]) -> bool:
-        infos = [self._detector.roster.info(id) for id in (self._raft.id, *link)]
-        return all(info is not None and info.peer_protocol >= REMOVALS_SINCE for info in infos)
 
     def receive(self, sender: str, probe: Probe, now: float) -> None:
         raft = self._raft
@@ -94,9 +85,8 @@ class Reachability:
             join_id = "" if self._standing.is_stalled(now) else info.join_id
             self._send(sender, replace(probe, answered=True, join_id=join_id, moved_to=info.moved_from(probe.address)))
         elif probe.term == raft.term and probe.target in raft.progress:
-            link = sender, probe.target
-            if link in self._links:
-                self._links[link] = max(self._links[link], probe.sent_at)
+            if sender != probe.target and sender in raft.progress:
+                self.links.probe_crossed(sender, probe.target, probe.sent_at)
             latest = self._answer(probe.target)
             if latest is None or probe.sent_at > latest.sent_at:
                 self._answers[probe.target] = probe

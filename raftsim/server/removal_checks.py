@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from itertools import combinations
 
 from raftsim.raft.config import Change, ConfigError, enter_joint
 from raftsim.raft.errors import LAGGING, NO_REPLY_YET, UNCONFIRMED, Rejected
@@ -39,13 +38,16 @@ class RemovalChecks:
         usable = [id for id in voters if id in records and records[id].can_vote]
         if raft.id in voters or len(usable) <= len(voters) // 2 or not raft.settings.confirm_changes:
             return
-        job.probed_from = min(job.probed_from, now)
-        unconfirmed = self._reachability.probe_links(combinations(usable, 2), job.probed_from, now)
+        probed_from = min(job.probed_from, now)
+        unconfirmed = self._reachability.links.evidence(usable, now).broken(usable, probed_from)
         if count_connected(usable, unconfirmed) > len(voters) // 2:
             return
         first, second = unconfirmed[0]
-        raft.request_round(job.first_round[1], now)
-        reason = LAGGING if now - job.probed_from > SILENCE_S else UNCONFIRMED
+        reason = LAGGING if now - probed_from > SILENCE_S else UNCONFIRMED
+        if reason == UNCONFIRMED:
+            job.probed_from = probed_from
+            self._reachability.probe_links(unconfirmed, job.probed_from, now)
+            raft.request_round(job.first_round[1], now)
         raise Rejected(reason, f"{first} can't reach {second}, so the remaining voters may be unable to elect a leader")
 
     def _check_replaced_are_gone(self, job: Job, changes: list[Change], records: Records) -> None:

@@ -109,7 +109,6 @@ class ManualAutopilot:
             WithAutopilot(Recorder()),
             self.station,
             self.station.node.records,
-            self.station.node.failure_detector,
             NodeSettings(autopilot=True, **settings),
             self._submit,
             lambda *_: None,
