@@ -50,7 +50,6 @@ from raftsim.server.pending_requests import PendingRequests
 from raftsim.server.ports import Clock, Disk, Network, Observer
 from raftsim.server.reachability import Reachability
 from raftsim.server.read_requests import LocalHandlers
-from raftsim.server.removal_checks import RemovalChecks
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import REFUSED, Outcome, Relay, RelayReply, Request
 from raftsim.server.rolling_upgrades import UpgradeGate
@@ -439,7 +438,7 @@ class Node:
             network=self.network,
             jobs=PendingRequests(self.clock, settings, self.observer, first_number=rng.getrandbits(48)),
             records=self.records,
-            removals=RemovalChecks(self.raft, self.reachability, self.gate),
+            reachability=self.reachability,
             local_handlers=local_handlers,
             gate=self.gate,
             detector=detector,

@@ -11,8 +11,8 @@ from raftsim.raft.roles import FOLLOWER, LEARNER, MOVE, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.member_records import MemberRecord
 from raftsim.server.membership_planner import REPLACED, REQUESTED, plan_join
-from raftsim.server.membership_requests import membership_changes, removal
 from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.request_planner import membership_changes, removal
 from raftsim.server.requests import (
     INVALID,
     LAGGING,

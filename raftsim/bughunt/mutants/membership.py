@@ -314,10 +314,10 @@ def not_found_before_commit() -> None:
 
     Source: Raft dissertation section 4.1 (a configuration takes effect before it's committed, and may be replaced)
     """
-    is_absent = "isinstance(request, RemovePeer) and isinstance(find_member(self._raft.config, request), Outcome)"
+    is_absent = "type(request) is requests.RemovePeer and type(find_member(self._raft.config, request)) is Outcome"
     edit(
         MembershipRequests,
         "change",
         ("not self._raft.open_to_change:", f"not self._raft.open_to_change and not ({is_absent}):"),
-        ("self._confirm(job)", "self._jobs.finish(job, changes)"),
+        ("self._confirm(job)", "self._jobs.finish(job, decision)"),
     )

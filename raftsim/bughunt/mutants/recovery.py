@@ -156,8 +156,9 @@ def refused_demotion_raises() -> None:
     Source: Raft dissertation section 6.2 (without check quorum, a leader stays in office when most disks are lost)
     """
     replace(membership_planner, "_quorum_blocker", lambda *_: "")
-    unhandled = "elif is_planned and request.rule == LOST_DISK:\n            raise\n        "
-    edit(MembershipRequests, "change", ("elif rejected.reason", f"{unhandled}elif rejected.reason"))
+    rule = membership_planner.LOST_DISK
+    unhandled = f"if retry is None and getattr(request, 'rule', '') == {rule!r}:\n            raise\n        "
+    edit(MembershipRequests, "_propose", ("if retry is None:", f"{unhandled}if retry is None:"))
 
 
 @with_reproducer(stale_data_returns)
