@@ -14,7 +14,8 @@ subject:
 - membership: `member_records.py` gathers the evidence from `reachability.py`, `follower_links.py`, and
   `server_health.py`, `membership_planner.py` decides, and `autopilot.py` acts.
   `joining.py` is the joining server's side.
-  `request_planner.py` decides about an operator's request, whose state is in `change_wait.py`.
+  `request_planner.py` decides about an operator's request, whose state is in `change_wait.py`, whenever
+  `change_alarm.py` says so.
 - the leader's other work: `leader_duties.py` runs `lock_expiry.py`, `token_expiry.py`, `restore_expiry.py`,
   `root_key_activation.py`, and `initial_config.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`

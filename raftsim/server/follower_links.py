@@ -48,6 +48,7 @@ class FollowerLinks:
         self._detector = detector
         self._reports: dict[str, tuple[tuple[str, ...], float]] = {}  # each member's last `Ping.silent`, and its time
         self._worked_at: dict[Link, float] = {}
+        self.crossings = 0  # how many probes have crossed a link
 
     def ping_received(self, ping: Ping, now: float) -> None:
         if ping.silent and ping.src in self._detector.roster.known:
@@ -56,6 +57,7 @@ class FollowerLinks:
             self._reports.pop(ping.src, None)
 
     def probe_crossed(self, first: str, second: str, sent_at: float) -> None:
+        self.crossings += 1
         link = _link(first, second)
         self._worked_at[link] = max(self._worked_at.get(link, -inf), sent_at)
 

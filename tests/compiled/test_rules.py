@@ -26,7 +26,7 @@ IDENTITY = {
     "self._in_progress is change": PlannedChange,
     "trips.progress is not progress": Progress,
     "config is self._last_config": Config,
-    "job is self.first_in_line": Job,
+    "job is self._first_in_line": Job,
     "current is not node": ExpectedServer,
     "dst is not src": Host,
     "checked is not history": History,
