@@ -12,7 +12,7 @@ from raftsim.server.requests import Outcome
 
 @dataclass(slots=True)
 class ChangeWait:
-    """What a membership request is waiting for. Heartbeat rounds are only comparable within `term`."""
+    """What a membership request is waiting for. A new term starts a new wait, which keeps only the `candidates`."""
 
     until: float  # when to give up on a member that neither responds nor is unreachable
     term: int = -1

@@ -1,5 +1,7 @@
 """The voters only change after the new quorum has replied to a heartbeat round that started after the request."""
 
+from dataclasses import replace
+
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
@@ -10,7 +12,7 @@ from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.peer_messages import REMOVALS_SINCE
+from raftsim.server.peer_messages import REMOVALS_SINCE, PeerInfo, Ping
 from raftsim.server.requests import (
     LAGGING,
     OK,
@@ -24,7 +26,7 @@ from raftsim.server.requests import (
 from raftsim.sim.world import World
 from raftsim.storm.cluster_queries import converged, leading
 from raftsim.trace.events import ROLLBACK
-from tests.server.harness import acknowledge, confirm, depose, leader_of_three
+from tests.server.harness import acknowledge, confirm, depose, leader_of_three, run_with, win_election
 from tests.sim.scenes import change, changes, followers
 
 ADD_NON_VOTER = ChangeMembership(((LEARNER, "d", "host:4"),))
@@ -245,6 +247,23 @@ def test_reelected_leader_starts_a_new_round_for_a_waiting_change():
     assert (outcomes, raft.config_index) == ([], 1)
     confirm(station)
     assert raft.config.voters == ("a", "b")
+
+
+def test_reelected_leader_probes_its_successors_again_before_it_refuses():
+    station = leader_of_three(settings=Settings(pre_vote=False))
+    raft = station.node.raft
+    for id in "bc":
+        station.node.peer_seen(PeerInfo(id, f"{id}.global", id, 3))
+    outcomes = station.ask(RemovePeer(id="a"))
+    run_with(station, "bc", 2.6)
+    depose(station)
+    win_election(station)
+    acknowledge(station, by="b")
+    acknowledge(station, by="c")
+    assert outcomes == []
+    station.receive(Ping("b", "a", replace(station.took(Ping)[-1].probe, answered=True)))
+    confirm(station, by="bc")
+    assert raft.config.voters == ("b", "c")
 
 
 def test_change_starts_immediately_if_confirmation_is_disabled():
