@@ -12,10 +12,9 @@ subject:
 - peers: `peer_messages.py`, `peer_links.py`, `roster.py`, `failure_detector.py`, `rolling_upgrades.py`,
   `graceful_leave.py`
 - membership: `member_records.py` gathers the evidence from `reachability.py`, `follower_links.py`, and
-  `server_health.py`, `membership_planner.py` decides, and `autopilot.py` acts.
-  `joining.py` is the joining server's side.
-  `request_planner.py` decides about an operator's request, whose state is in `change_wait.py`, whenever
-  `change_alarm.py` says so.
+  `server_health.py`. `membership_planner.py` decides on automatic changes, and `autopilot.py` requests them.
+  `request_planner.py` decides on each request, `change_wait.py` has its state, and `change_alarm.py` says when to
+  decide again. `joining.py` and `unrecorded_removal.py` are the joining server's side.
 - the leader's other work: `leader_duties.py` runs `lock_expiry.py`, `token_expiry.py`, `restore_expiry.py`,
   `root_key_activation.py`, and `initial_config.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`
