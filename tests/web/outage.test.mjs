@@ -31,7 +31,7 @@ test("an outage lasts until the next leader commits", () => {
   assert.equal(lastOutage(live(...LED)), "");
   assert.match(lastOutage(live(...KILLED, ELECTED[0])), /There has been no leader since/);
   assert.match(lastOutage(live(...KILLED, ...ELECTED)), /^n1 .* 825.2 s: no leader for 92 ms, until n2 /);
-  assert.match(lastOutage(live(...KILLED, ...ELECTED), true), /no leader for about 92 ms/);
+  assert.match(lastOutage(live(...KILLED, ...ELECTED), true), /no leader for at most 92 ms/);
 });
 
 test("the wait for the first leader isn't an outage, and isn't zero either", () => {

@@ -144,7 +144,7 @@ def report(page: Page) -> None:
         run = [*RAFTSIM, "run", "leader-isolated", "-seed=7", f"-report={file}"]
         subprocess.run(run, stdout=subprocess.DEVNULL, check=True)
         page.goto(file.as_uri())
-        page.screenshot(path=FOLDER / "report-servers.png", clip={"x": 150, "y": 0, "width": 1140, "height": 556})
+        page.screenshot(path=FOLDER / "report-servers.png", clip={"x": 150, "y": 0, "width": 1140, "height": 574})
 
 
 PICTURES = {

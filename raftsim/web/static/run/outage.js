@@ -7,7 +7,7 @@ import { duration } from "../page/number_format.js";
 /**
  * Describe the most recent outage, or return an empty string if the available history doesn't contain its start.
  * @param {Run} run
- * @param {boolean} [real] whether the servers are live, in which case crashes and pauses are only noticed by polling
+ * @param {boolean} [real] whether the servers are live, in which case a crash is recorded at its earliest possible time
  */
 export function lastOutage(run, real = false) {
   const outage = run.leadership.outages?.at(-1);
@@ -17,7 +17,8 @@ export function lastOutage(run, real = false) {
   if (seq <= run.first || run.isBefore(seq)) return "";
   const loss = `${old_leader} stopped committing at ${start_s.toFixed(1)} s`;
   if (next_leader === null) return `${loss}. There has been no leader since, so writes are failing.`;
-  return `${loss}: no leader for ${real ? "about " : ""}${duration(length_s)}, until ${next_leader} could commit.`;
+  const qualifier = run.kind(seq) === "crash" ? "at most " : "about ";
+  return `${loss}: no leader for ${real ? qualifier : ""}${duration(length_s)}, until ${next_leader} could commit.`;
 }
 
 /**
