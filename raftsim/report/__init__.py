@@ -5,7 +5,7 @@
 - `requests.py`, `variable_history.py`, `client_results.py`, and `client_waits.py` analyze what the clients saw.
 - `scenario_steps.py` pairs the scenario's steps with their output.
 - `story.py` summarizes the run in a few sentences.
-- `sweep_result.py` defines the data in a sweep's report.
+- `sweep_result.py` defines the data in a sweep's report, and `distribution_text.py` describes its figures.
 - `report_page.py` and `sweep_page.py` assemble the pages from `sections.py`, `*_section.py`, and `*_diagram.py`.
 - `report_files.py` writes the HTML and JSON files.
 - `embedded_player.py` and `recording.py` embed the web UI and the traces in a report.

@@ -1,4 +1,4 @@
-"""Render a sweep's HTML report, which lists its distinct failures and the rare events that never occurred."""
+"""Render a sweep's HTML report, with its distinct failures, the distributions of its figures, and its rare events."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Final
 from urllib.parse import quote
 
 from raftsim.base.phrases import counted
-from raftsim.report import widgets
+from raftsim.report import distribution_section, widgets
 from raftsim.report.html import Html, tag
 from raftsim.report.html_document import html_document, kind, sign
 from raftsim.report.sweep_result import SweepFailure, SweepResult
@@ -37,9 +37,8 @@ def index(sweep: SweepResult, reports: Mapping[int, str], labels: Mapping[str, s
     )
     rows = [_failure(failure, reports.get(failure["first_seed"])) for failure in failures]
     failure_section = tag("section", tag("h2", "Failures"), tag("ol", *rows, class_="failures")) if rows else None
-    return html_document(
-        f"{label} {sweep['subject']}", verdict, tag("main", head, failure_section, _coverage(sweep, labels))
-    )
+    body = tag("main", head, failure_section, distribution_section.render(sweep["figures"]), _coverage(sweep, labels))
+    return html_document(f"{label} {sweep['subject']}", verdict, body)
 
 
 def _verdict(sweep: SweepResult) -> tuple[str, str]:

@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TypedDict
+from typing import Final, TypedDict
+
+NO_LEADER: Final = "no_leader"
+WRITE_STALL: Final = "write_stall"
+FIGURES: Final = (NO_LEADER, WRITE_STALL)
+P99_SEEDS: Final = 100  # with fewer seeds, the 99th percentile would only repeat the worst case
 
 
 class SweepFailure(TypedDict):
@@ -25,6 +30,31 @@ class EventCoverage(TypedDict):
     first_seed: int
 
 
+class Bin(TypedDict):
+    """The number of seeds with a value of at least `from_s` and less than `to_s`, or with 0 if both are 0."""
+
+    from_s: float
+    to_s: float
+    seeds: int
+
+
+class FigureDistribution(TypedDict):
+    """A figure across the seeds that have it. docs/how-to/sweep-and-shrink.md describes the keys."""
+
+    measured: int
+    unmeasured: int
+    not_passed: int
+    median_s: float
+    p99_s: float | None
+    worst_s: float
+    lower_bounds: list[str]
+    worst_seed: int
+    replay: str
+    ongoing: int
+    ongoing_replay: str | None
+    histogram: list[Bin]
+
+
 class SweepResult(TypedDict):
     schema: str
     subject: str
@@ -36,6 +66,7 @@ class SweepResult(TypedDict):
     blocked: int
     blocked_seeds: list[int]
     failures: list[SweepFailure]  # worst first
+    figures: dict[str, FigureDistribution | None]
     seen: dict[str, EventCoverage]
     never_seen: list[str]
     missed: list[str]  # the events in `never_seen` that the subject could have caused

@@ -9,6 +9,7 @@
 - `dask_executor.py`: notices the loss of a Dask cluster
 - `seed_result.py`: the result of one seed, and the signature that groups failures
 - `tally.py`: the combined results
+- `distribution.py`: the median, the 99th percentile, and the worst case of a figure
 - `saved_state.py`: the files that let a sweep resume
 - `sweep_output.py`: the final result as JSON or JUnit XML
 - `mutant_hunt.py`: how many seeds the swarm needs to find a mutant

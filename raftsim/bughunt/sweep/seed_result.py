@@ -25,6 +25,14 @@ _RUN: Final = re.compile(r"#(?:(?:, | and |-)#)+")
 
 
 @dataclass(frozen=True, slots=True)
+class Figure:
+    """A duration that one seed measured. If it's `ongoing`, the run ended during an outage or a stall."""
+
+    seconds: float
+    ongoing: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class Result:
     """The result of one seed. `failed_check` and `text` explain a failure, and `facts` counts rare events.
 
@@ -42,6 +50,7 @@ class Result:
     digest: str = ""
     wall_s: float = 0.0
     problem: str | None = None  # `text` without the cluster state, if it has one; not part of the JSON
+    figures: Mapping[str, Figure | None] = field(default_factory=dict, kw_only=True)  # None if it wasn't measured
 
     @property
     def signature(self) -> str:

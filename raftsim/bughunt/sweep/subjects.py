@@ -19,12 +19,14 @@ from raftsim.bughunt.single_run.plan_runner import PlanRunner, swarm_of
 from raftsim.bughunt.swarm.coverage import SCENARIO_FACTS, Coverage
 from raftsim.bughunt.swarm.swarm_run import STORM_S
 from raftsim.bughunt.sweep.possible_events import possible_events
-from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, VACUOUS, Result
+from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, VACUOUS, Figure, Result
+from raftsim.report.sweep_result import NO_LEADER, WRITE_STALL
 from raftsim.scenario.language.load import PROGRAM, parse
 from raftsim.scenario.library import shell_quote
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.run_options import mutant_flag
 from raftsim.scenario.steps import run_report as reports
+from raftsim.trace.timeline.figures import Figures
 
 SWARM: Final = "swarm"
 EXCEPTION: Final = "exception"
@@ -180,6 +182,7 @@ class ScenarioSubject:
             events=report.events or 0,
             virtual_s=report.virtual_s or 0.0,
             digest=report.digest or "",
+            figures=_figures(report.figures),
         )
 
     def replay(self, seed: int) -> str:
@@ -193,6 +196,18 @@ class ScenarioSubject:
     @property
     def flags(self) -> str:
         return tier_flag(self.tier) + mutant_flag(self.mutant)
+
+
+def _figures(figures: Figures) -> dict[str, Figure | None]:
+    """Return the figures that a sweep summarizes, rounded as `raftsim run -json` rounds them."""
+    plain = figures.plain()
+    outages, stall = plain["outages"], plain["write_stall"]
+    return {
+        NO_LEADER: None
+        if outages is None
+        else Figure(plain["no_leader_s"], not all(each["ended"] for each in outages)),
+        WRITE_STALL: None if stall is None else Figure(stall["length_s"], not stall["ended"]),
+    }
 
 
 def run_seeds(subject: Runnable, seeds: Sequence[int]) -> list[Result]:

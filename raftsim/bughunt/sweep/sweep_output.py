@@ -6,10 +6,11 @@ from typing import Final
 
 from raftsim.bughunt.agent_swarm import excuses
 from raftsim.bughunt.swarm import coverage
+from raftsim.bughunt.sweep.distribution import Distribution
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, VACUOUS
 from raftsim.bughunt.sweep.subjects import Subject
 from raftsim.bughunt.sweep.tally import Tally
-from raftsim.report.sweep_result import SweepResult
+from raftsim.report.sweep_result import FIGURES, FigureDistribution, SweepResult
 from raftsim.scenario.junit_xml import ERROR, FAILURE, SKIPPED, Case, document
 
 SCHEMA: Final = "raftsim.sweep/1"
@@ -41,6 +42,7 @@ def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> SweepR
             }
             for name, group in tally.ordered()
         ],
+        "figures": figures(subject, tally),
         "seen": {fact: {"seeds": count, "first_seed": first} for fact, (count, first) in sorted(tally.seen.items())},
         "never_seen": [fact for fact in subject.facts if fact not in tally.seen],
         "missed": missed(subject, tally),
@@ -70,6 +72,11 @@ def junit(subject: Subject, tally: Tally, wall_s: float, *, workers_failed: bool
     if workers_failed:  # Otherwise, a CI server would show an incomplete sweep as passed.
         cases.append(Case(subject.name, "remaining seeds", ERROR, "workers", "the workers failed"))
     return document(f"raftsim sweep {subject.name}", cases, wall_s)
+
+
+def figures(subject: Subject, tally: Tally) -> dict[str, FigureDistribution | None]:
+    """Return the distribution of each figure, or None if no seed measured it."""
+    return {name: tally.figures.get(name, Distribution()).summary(len(tally.done), subject.replay) for name in FIGURES}
 
 
 def missed(subject: Subject, tally: Tally) -> list[str]:

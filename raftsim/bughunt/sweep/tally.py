@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from raftsim.bughunt.sweep.distribution import Distribution
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, Result
 
 MAX_GROUPS: Final = 1_000  # maximum number of distinct failures; additional ones share a single group
@@ -38,6 +39,7 @@ class Tally:
     events: int = 0
     virtual_s: float = 0.0
     work_s: float = 0.0  # summed across all processes
+    figures: dict[str, Distribution] = field(default_factory=dict)
 
     def add(self, result: Result) -> None:
         """Count a result, unless its seed has already been counted."""
@@ -51,6 +53,9 @@ class Tally:
             if times:
                 count, first = self.seen.get(fact, (0, result.seed))
                 self.seen[fact] = count + 1, min(first, result.seed)
+        for name, figure in result.figures.items():
+            if figure is not None:
+                self.figures.setdefault(name, Distribution()).add(result.seed, figure, passed=result.verdict == PASS)
         if result.verdict == PASS:
             self.passed += 1
         else:
@@ -86,7 +91,8 @@ class Tally:
             name: [group.verdict, group.failed_check, group.text, group.seeds] for name, group in self.groups.items()
         }
         numbers = {"passed": self.passed, "events": self.events, "virtual_s": self.virtual_s, "work_s": self.work_s}
-        return {"done": ranges(self.done), **numbers, "groups": groups, "seen": self.seen}
+        figures = {name: distribution.plain() for name, distribution in self.figures.items()}
+        return {"done": ranges(self.done), **numbers, "groups": groups, "seen": self.seen, "figures": figures}
 
     @staticmethod
     def from_plain(plain: dict[str, Any]) -> Tally:
@@ -101,6 +107,8 @@ class Tally:
             for name, (verdict, failed_check, text, seeds) in plain["groups"].items()
         }
         tally.seen = {fact: (int(count), int(first)) for fact, (count, first) in plain["seen"].items()}
+        figures = plain.get("figures", {})  # The seeds that earlier releases ran count as unmeasured.
+        tally.figures = {name: Distribution.from_plain(saved) for name, saved in figures.items()}
         return tally
 
 

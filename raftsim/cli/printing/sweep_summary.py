@@ -1,4 +1,4 @@
-"""The output of `raftsim sweep`: the coverage of rare situations, each distinct failure, and the totals."""
+"""The output of `raftsim sweep`: rare situations, the figures, each distinct failure, and the totals."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from raftsim.bughunt.sweep.tally import OTHERS
 from raftsim.cli.printing.fitted_table import described_list
 from raftsim.cli.printing.results import INDENT, result_line, suggestion
 from raftsim.cli.printing.terminal import wrapped
+from raftsim.report.distribution_text import TITLES, caveats, replays, statistics
 
 MAX_FAILURES_SHOWN: Final = 20  # maximum distinct failures to print (the JSON output has them all)
 
@@ -29,7 +30,20 @@ def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
             "",
         ]
     # Failures follow the long coverage list, so that they stay on the screen.
-    return [*lines, *_coverage_lines(job), *_blocked_lines(job), *_failure_lines(job), *_total_lines(job, wall_s)]
+    lines += [*_coverage_lines(job), *_figure_lines(job), *_blocked_lines(job), *_failure_lines(job)]
+    return [*lines, *_total_lines(job, wall_s)]
+
+
+def _figure_lines(job: SweepJob) -> list[str]:
+    lines = []
+    for name, figure in sweep_output.figures(job.subject, job.tally).items():
+        if figure is None:
+            continue
+        values = ", ".join(f"{label} {text}" for label, text in statistics(figure).items() if text is not None)
+        lines += [wrapped(f"{TITLES[name]} in {counted(figure['measured'], 'seed')}: {values}", hanging=INDENT)]
+        lines += [wrapped(caveat, indent=INDENT) for caveat in caveats(figure)]
+        lines += [*(suggestion(text, command, indent=INDENT) for text, command in replays(figure)), ""]
+    return lines
 
 
 def _failure_lines(job: SweepJob) -> list[str]:

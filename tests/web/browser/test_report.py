@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from playwright.async_api import expect
 
+from raftsim.bughunt.sweep.distribution import Distribution
+from raftsim.bughunt.sweep.seed_result import Figure
 from raftsim.report.report_model import Recording, Run
 from raftsim.report.report_page import page
 from raftsim.report.sweep_page import index
@@ -51,6 +53,17 @@ async def test_report_is_accessible_and_fits(visit: Visit, tmp_path: Path, which
     await found.evaluate("document.querySelectorAll('details').forEach(part => { part.open = true })")
     await assert_fits(found)
     await assert_accessible(found)
+
+
+@pytest.mark.parametrize("width", [1366, 390])
+async def test_failover_is_visible_without_scrolling_sideways(visit: Visit, tmp_path: Path, width: int) -> None:
+    file = tmp_path / "report.html"
+    file.write_text(page([from_text("  - put: 10\n  - crash: leader\n  - until: {leader: one}\n")]))
+    found = await visit(file, width=width)
+    band = await found.locator("rect.outage:visible").bounding_box()
+    assert band is not None
+    assert band["width"] > width / 10
+    assert band["x"] + band["width"] <= width
 
 
 async def test_run_contents_are_escaped(visit: Visit, tmp_path: Path) -> None:
@@ -95,6 +108,9 @@ async def test_sweep_index(visit: Visit, tmp_path: Path) -> None:
         "count": 2,
         "replay": f"raftsim run {EVIL} -seed=7",
     }
+    distribution = Distribution()
+    for seed, seconds in enumerate((0, 0.012, 0.015, 0.7, 1500)):
+        distribution.add(seed, Figure(seconds, ongoing=not seconds), passed=bool(seconds))
     found = {
         "subject": EVIL,
         "seeds": [0, 9],
@@ -103,6 +119,7 @@ async def test_sweep_index(visit: Visit, tmp_path: Path) -> None:
         "failed": 2,
         "vacuous": 2,
         "failures": [{"verdict": verdict, "first_seed": 7, **failure} for verdict in ("failed", "vacuous")],
+        "figures": {"no_leader": distribution.summary(9, lambda _: EVIL), "write_stall": None},
         "seen": {"leader deposed": {"seeds": 3, "first_seed": 1}},
         "missed": ["disk wiped"],
     }
