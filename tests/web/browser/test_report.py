@@ -15,7 +15,9 @@ from raftsim.bughunt.sweep.seed_result import Figure
 from raftsim.report.report_model import Recording, Run
 from raftsim.report.report_page import page
 from raftsim.report.sweep_page import index
+from raftsim.trace.timeline.figures import Outage
 from tests.report.runs import broken, from_text, played, saying
+from tests.report.runs import trace as trace_of
 from tests.web.browser.evil import EVIL, with_markup
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
@@ -64,6 +66,16 @@ async def test_failover_is_visible_without_scrolling_sideways(visit: Visit, tmp_
     assert band is not None
     assert band["width"] > width / 10
     assert band["x"] + band["width"] <= width
+
+
+async def test_player_shows_the_outages_of_its_report(visit: Visit, tmp_path: Path) -> None:
+    """A long run's recording omits heartbeats, so the player mustn't look for outages in it."""
+    run = from_text("  - run: 2s\n")
+    figures = replace(run.figures, outages=(Outage(1.0, 0.321, 0.0, None, "n1", "n1"),))
+    file = tmp_path / "report.html"
+    file.write_text(page([replace(run, trace=replace(trace_of(run), figures=figures))]))
+    found = await visit(f"{file.as_uri()}#play=1&span=0-2")
+    await expect(found.locator("#figures")).to_contain_text("No leader321 ms")
 
 
 async def test_run_contents_are_escaped(visit: Visit, tmp_path: Path) -> None:
