@@ -48,8 +48,9 @@ async def check_majority(operator: Operator) -> None:
         if is_quorum(rest := [other for other in chosen if other is not log], configs):
             chosen = rest
     others = sorted(set(deployment.running) - {log.name for log in chosen})
-    outage = _take_out(deployment, others)
-    next(outage, None)
+    outages = _take_out(deployment, others, {id for config in configs for id in config.members()})
+    for outage in outages:
+        next(outage)
     await operator.reconnect()
     task = f"serving with {', '.join(sorted(log.name for log in chosen))}"
     async with operator.within(SERVICE_S + (deployment.setup.retry_interval_s if moved else 0), MAJORITY, task):
@@ -61,7 +62,8 @@ async def check_majority(operator: Operator) -> None:
         taken_out = [log for log in logs if log.name in others]
         deployment.facts[TOOK_OUT] += len(taken_out)
         deployment.facts[TOOK_OUT_VOTER] += sum(any(map(log.has_vote_in, configs)) for log in taken_out)
-    next(outage, None)
+    for outage in outages:
+        next(outage, None)
 
 
 async def _start_servers(operator: Operator) -> str:
@@ -90,14 +92,15 @@ def _configs_in_force(operator: Operator, ledger: Ledger, logs: Sequence[StoredL
     return {committed.config if committed.index else logs[0].config, *later}
 
 
-def _take_out(deployment: Deployment, names: list[str]) -> Iterator[None]:
-    match deployment.setup.minority:
-        case "up":
-            return iter(())
-        case "cut":
-            return cut(deployment, names, "servers", "both")
-        case fault:
-            return FAULTS[fault].run(deployment, names)
+def _take_out(deployment: Deployment, names: list[str], member_ids: set[str]) -> list[Iterator[None]]:
+    """Only isolate a server that isn't a member. A restart would hide that it had stopped asking to join."""
+    fault = deployment.setup.minority
+    if fault == "up":
+        return []
+    killed = [name for name in names if fault != "cut" and deployment.id_of(name) in member_ids]
+    isolated = [name for name in names if name not in killed]
+    outages = [cut(deployment, isolated, "servers", "both")] if isolated else []
+    return [*outages, FAULTS[fault].run(deployment, killed)] if killed else outages
 
 
 async def _find_service_problem(operator: Operator, ledger: Ledger, log: StoredLog) -> str:

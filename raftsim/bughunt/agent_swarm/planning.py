@@ -43,7 +43,7 @@ _AIMED_SHARE: Final = 0.75  # of the runs. Aiming makes other states rarer.
 _STALLS: Final = ("stall_disk", "stall_disk", "stall_disk", "pause")
 _AIM: Final[Choices] = {
     "servers": ("leader", "leader", "follower", "majority", "majority"),
-    "for_s": (0.4, 1.0, 2.0, 2.0, 4.0, 8.0),
+    "for_s": (0.4, 1.0, 2.0, 4.0, 8.0, 8.0),  # The longest outlasts the requests that wait for a leader.
     "trigger": ("change", "narrowing", "narrowing", "narrowing"),
 }
 _DRILL_WEIGHTS: Final = {"degraded": 14, "outage": 8, "remove": 5}  # The other drills have a weight of 1.

@@ -51,9 +51,9 @@ def test_balancer_exposes_a_server_that_stops_asking():
     assert PlanRunner("balancer-ends-joining").execute(plan).failed_check == CONVERGENCE
 
 
-def test_new_join_list_does_not_excuse_a_stuck_server():
+def test_stuck_server_is_not_restarted_for_a_new_join_list_or_for_the_majority_check():
     steps = fault(2, "stall_disk", "leader", 8, trigger="narrowing"), fault(3, "wipe", "follower", 1), GROW
-    plan = plan_of(*steps, raft_protocol=3)
+    plan = plan_of(*steps, raft_protocol=3, minority="crash")
     assert excuses.NEW_SETTINGS not in passes(plan).facts
     assert PlanRunner("rollback-ends-joining").execute(plan).failed_check == CONVERGENCE
 
