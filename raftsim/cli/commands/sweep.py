@@ -124,6 +124,9 @@ def sweep(
 ) -> int:
     """Run a scenario or the swarm with many seeds, and summarize the results.
 
+    For a scenario, the summary has the median, the 99th percentile, and the worst case of the time without a leader and
+    of the longest write stall.
+
     The swarm generates everything from the seed: the servers, settings, network, disks, clients, and a minute of faults
     in virtual time. It then repairs all the servers, or just a majority, and checks that the cluster recovers. No
     acknowledged write may be lost, and the client history must be linearizable. The summary lists each distinct failure
