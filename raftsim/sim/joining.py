@@ -17,6 +17,7 @@ Submit = Callable[[str, Request, Callable[[Outcome], None]], object]
 After = Callable[[float, Callable[[], None]], object]
 
 _RETRY_INTERVAL_S: Final = 30.0  # an agent's default `retry_interval`
+_CHECK_INTERVAL_S: Final = 1.0  # how long an agent without a leader waits before it asks its peers
 
 
 class Contacts:
@@ -63,7 +64,7 @@ class Contacts:
             done(f"failed to join {target}: Connection refused")
         elif peer.id == host.id:
             done("")
-        elif peer.paused or not self._network.cuts.isdisjoint(((host.id, peer.id), (peer.id, host.id))):
+        elif not self._can_connect(host, peer):
             done(f"failed to join {target}: timed out")
         elif conflict := _conflict(host, peer):
             done(f"{target}: {conflict}")
@@ -84,7 +85,16 @@ class Contacts:
                 else:
                     done(f"{target}: {join_failure(outcome)}")
 
-            self._submit(member.name, request, on_done)
+            def submit(_: object = None) -> None:
+                self._submit(member.name, request, on_done)
+
+            if keeps_asking:  # The request takes time to arrive, in which the member may notice that its leader exited.
+                self._network.send_in_order(host, peer, submit, None)
+            else:
+                submit()
+
+    def _can_connect(self, host: Host, peer: Host) -> bool:
+        return not peer.paused and self._network.cuts.isdisjoint(((host.id, peer.id), (peer.id, host.id)))
 
     def _retry(self, host: Host, target: str) -> None:
         incarnation = host.incarnation
@@ -100,6 +110,15 @@ class Contacts:
             if not node.standing.can_add and node.raft.config.removal(host.id) is None:
                 self._join(host, target, on_done)
 
+        def join_through_peers() -> None:
+            node = host.node
+            if node is not None and host.incarnation == incarnation and node.standing.should_ask:
+                for peer in self._hosts.values():
+                    is_reachable = peer.id in node.links.addresses and self._can_connect(host, peer)
+                    if is_reachable and node.raft.config.removal(host.id) is None:
+                        self._submit(peer.name, Join(host.id, host.info.address), lambda _: None)
+
+        self._after(_CHECK_INTERVAL_S, lambda: host.run_external(join_through_peers))
         self._after(_RETRY_INTERVAL_S, lambda: host.run_external(join_again))
 
 

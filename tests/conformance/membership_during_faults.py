@@ -146,6 +146,7 @@ def observe(case, tier, seed, *, cuts_like_live=False):
     ):
         run = Run(cluster, tier)
         subject = run.prepare(case.request.subject)
+        run.sleep(Random(seed).uniform(0, PING_INTERVAL_S))  # Otherwise, agents always ping just after the request.
         if cuts_like_live and isinstance(case.fault, CutLinks):
             link_faults.cuts = {(run.target.ids[src], run.target.ids[dst]) for src, dst in case.fault.targets}
         else:
