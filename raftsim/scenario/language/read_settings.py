@@ -24,6 +24,7 @@ EXCLUDED_FIELDS: Final = (  # configured in the `cluster` section instead
     "permanent_non_voters",
     "first_autopilot",  # set by an operator step
     "first_scheduler",  # has no effect on a run
+    "fast_first_election",  # always off, because steps may come before the first election
     "pre_vote",
     "check_quorum",
 )
