@@ -66,6 +66,7 @@ class LongLogCluster:
         # Send one entry per Append, so that a round ends with its own last entry rather than with later entries in the
         # same batch.
         settings = Settings(
+            fast_failover=False,  # The dissertation's removed leader steps down without handing over.
             election_timeout_min_s=TIMEOUT_S,
             election_timeout_max_s=2 * TIMEOUT_S,
             heartbeat_interval_s=TIMEOUT_S / 5,
