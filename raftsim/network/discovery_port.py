@@ -37,7 +37,7 @@ from raftsim.network.wire.handshake import read_hello
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Discovery
 from raftsim.server.discovery_view import Decision, DiscoveryView
-from raftsim.server.regions import Regions
+from raftsim.server.regions import Regions, region_conflict
 
 ROUND_S: Final = 1.0  # interval between queries to known servers (updates are sent immediately)
 MAX_QUESTIONS: Final = 64  # maximum concurrent incoming requests, beyond which the oldest is dropped
@@ -279,6 +279,8 @@ class DiscoveryPort:
             self._record_view(request.view, "", indirect=False)
             # The sender may be on the join list under another address, such as its gossip port.
             self._retry_early |= self._discovery.view.met != met
+        elif region_conflict(request.view.info, request.view.region, self._discovery.view.region):
+            self._record_view(request.view, "", indirect=True)  # It can't invite this server, or delay its bootstrap.
         elif request.view.cluster_id:
             self._record_dial(request.view.info.address)
 

@@ -83,7 +83,7 @@ def plan_request(
     return (
         _check_replaced_are_gone(changes, wait, evidence)
         or _check_successors(changes, wait, evidence)
-        or _with_removal_records(changes, wait, evidence)
+        or _with_removal_records(request, changes, wait, evidence)
     )
 
 
@@ -149,13 +149,16 @@ def _check_successors(changes: list[Change], wait: ChangeWait, evidence: Evidenc
     return Wait(keeps_place=True, links_to_probe=tuple(broken))
 
 
-def _with_removal_records(changes: list[Change], wait: ChangeWait, evidence: Evidence) -> Wait | list[Change]:
+def _with_removal_records(
+    request: MembershipRequest, changes: list[Change], wait: ChangeWait, evidence: Evidence
+) -> Wait | list[Change]:
     """Return `changes` with what the log should record about each removal.
 
     A requested removal keeps the member's process out, unless it's paused or isolated. That takes a while to detect.
     """
     dismissed = [evidence.records[change.id] for change in changes if change.cause == REQUESTED]
-    if not evidence.allows_removal_records([record.id for record in dismissed]):
+    adds_old_release = isinstance(request, Join) and request.predates_removals
+    if adds_old_release or not evidence.allows_removal_records([record.id for record in dismissed]):
         return [replace(change, cause="") for change in changes]
     kept_out = {record.id: record.join_id for record in dismissed if _has_responded(record, wait)}
     if any(record.join_id and record.id not in kept_out and not record.is_unreachable for record in dismissed):

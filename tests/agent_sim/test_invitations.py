@@ -9,7 +9,7 @@ from raftsim.agent_sim.world import AgentWorld
 from raftsim.faults.kinds import disks, links
 from tests.agent_sim.steps import FAST_RETRIES, get, put, request, settle, wait_for, wait_for_output
 from tests.agent_sim.test_joining import NAMES, RETRY_JOIN, join, peers
-from tests.agent_sim.test_removals import remove
+from tests.agent_sim.test_removals import broken_link, removal_causes, remove
 
 CONFIG = {**FAST_RETRIES, "server.raft_protocol": 3}
 
@@ -130,3 +130,69 @@ def test_server_does_not_bootstrap_with_a_stranger_that_it_dialed_before_it_was_
         assert cluster_id(world, "n1") == cluster_id(world, "n3") == ""
         assert join(world, "n1", world.rpc_address("n3"))["num_joined"] == 1
         wait_for(world, lambda: cluster_id(world, "n1") == cluster_id(world, "n3") != "", 5)
+
+
+@pytest.mark.parametrize("region", ["global", "west"])
+def test_greeting_for_another_region_does_not_capture_the_next_server_at_its_address(region):
+    with AgentWorld(config=CONFIG) as world:
+        settle(world)
+        world.add("n4", {"region": "west", "server.bootstrap_expect": 1, RETRY_JOIN: None})
+        world.run(2)
+        join(world, "n1", world.rpc_address("n4"))
+        world.wipe("n4")
+        world.configure("n4", {"region": region, "server.bootstrap_expect": 2})
+        world.restart("n4")
+        world.run(8)
+        assert cluster_id(world, "n4") == ""
+        assert request(world, "n4", "/v1/regions") == sorted({"global", region})
+
+
+def join_after_a_removed_server_has_dialed(world):
+    """Return the names of the leader, of the server that joins, and of the removed server, which keeps running."""
+    leader, joiner, removed = settle(world)
+    world.crash(removed)
+    remove(world, leader, removed)
+    remove(world, leader, joiner)
+    world.wipe(joiner)
+    world.configure(removed, {RETRY_JOIN: None})
+    world.configure(joiner, {RETRY_JOIN: [world.rpc_address(leader)]})
+    world.faults.inject(broken_link(leader, joiner))
+    world.restart(removed)
+    world.restart(joiner)
+    wait_for_output(world, joiner, "but it has no leader")
+    world.faults.clear(world.faults.rows)
+    wait_for(world, lambda: len(peers(world, leader)) == 2, 20)
+    return leader, joiner, removed
+
+
+def test_member_does_not_bring_back_a_wiped_server_that_once_dialed_it():
+    with AgentWorld(config=CONFIG) as world:
+        leader, _, removed = join_after_a_removed_server_has_dialed(world)
+        world.wipe(removed)
+        world.restart(removed)
+        world.run(10)
+        assert cluster_id(world, removed) == ""
+        assert world.rpc_address(removed) not in peers(world, leader)
+
+
+def test_member_stops_asking_a_server_that_once_dialed_it():
+    with AgentWorld(config=CONFIG) as world:
+        _, joiner, removed = join_after_a_removed_server_has_dialed(world)
+        world.crash(removed)
+        world.run(3)
+        warnings = world.output(joiner).count("joining:")
+        world.run(5)
+        assert world.output(joiner).count("joining:") == warnings
+
+
+@pytest.mark.parametrize("build", ["0.4.0", agent.__version__], ids=["old release", "emulation"])
+def test_old_release_does_not_receive_a_record_of_the_server_that_it_replaces(monkeypatch, build):
+    with AgentWorld(config=CONFIG) as world:
+        leader, _, wiped = settle(world)
+        world.wipe(wiped)
+        monkeypatch.setattr(agent, "__version__", build)
+        world.configure(wiped, {"raftsim.peer_protocol": 9})
+        world.restart(wiped)
+        world.run(1)
+        wait_for(world, lambda: world.status(wiped)["id"] in member_ids(world, leader), 10)
+        assert removal_causes(world, leader) == ([] if build == "0.4.0" else ["replaced"])
