@@ -149,6 +149,19 @@ def test_servers_that_moved_while_stopped_find_each_other(start, moved):
     assert recover(cluster).questions == []
 
 
+def test_new_address_is_not_announced_to_a_removed_server(start):
+    """An announcement is a `server join`, which would add that server back."""
+    cluster = start(raft_protocol=3, autopilot=True)
+    cluster.kill("n3")
+    force_leave = "/v1/agent/force-leave?node=n3.global"
+    wait_until(lambda: cluster.nodes["n1"].send("PUT", force_leave, None, cluster.credentials, 30)[0] == 200)
+    wait_until(lambda: all(len(log.config.servers) == 2 for log in read_disks(cluster.nodes.values()).logs[:2]))
+    cluster.kill_all()
+    cluster.readdress("n1")
+    cluster.restart("n3")
+    assert cluster.nodes["n3"].plan.id not in Recovery(cluster, Operator()).run().quorum.votes
+
+
 def test_corrupt_member_of_a_working_quorum_is_reported_and_kept(start):
     cluster = start()
     cluster.kill_all()

@@ -70,8 +70,11 @@ def _needed_holders(kept: History, wanted: Sequence[Replica], *, has_unknown_dis
 
 
 def _announcements(kept: History, holders: Sequence[Replica]) -> Iterator[Announcement]:
+    """An announcement can add its listener back, so a removed server only gets one if the election needs it."""
+    members = [replica for replica in holders if kept.member(replica)]
+    electors = members if kept.leader or candidates(members) else holders
     for replica in holders:
         member = kept.member(replica)
         if member and member.address != replica.address:
-            listeners = [kept.contact] if kept.leader and replica is not kept.contact else holders
+            listeners = [kept.contact] if kept.leader and replica is not kept.contact else electors
             yield from (Announcement(replica, listener) for listener in listeners if listener is not replica)
