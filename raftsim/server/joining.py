@@ -42,6 +42,11 @@ class Standing:
         self._refused_at = self._clock.now()
 
     @property
+    def has_joined(self) -> bool:
+        """Whether the committed configuration has this server. An uncommitted join may still be rolled back."""
+        return self._raft.configs[0][1].address(self._raft.id) is not None
+
+    @property
     def can_add(self) -> bool:
         """Whether this server is a member that can pass a join on to a leader."""
         return self._raft.leader is not None and self._raft.config.address(self._raft.id) is not None

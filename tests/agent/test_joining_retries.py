@@ -137,7 +137,7 @@ async def test_new_server_keeps_joining_until_it_has_a_leader(member):
 
 async def test_found_member_is_asked_until_the_leader_decides_but_never_again(member):
     member.live.standing.should_ask = True
-    member.live.standing.can_add = False
+    member.live.standing.has_joined = False
     member.create(retry_max=1).start(found=[A])
     await member.run(1)
     member.responses[A] = Answer(view_of(A))

@@ -196,3 +196,19 @@ def test_old_release_does_not_receive_a_record_of_the_server_that_it_replaces(mo
         world.run(1)
         wait_for(world, lambda: world.status(wiped)["id"] in member_ids(world, leader), 10)
         assert removal_causes(world, leader) == ([] if build == "0.4.0" else ["replaced"])
+
+
+def test_server_has_not_joined_while_its_join_may_be_rolled_back():
+    with AgentWorld(config=CONFIG) as world:
+        _, slow, wiped = settle(world)
+        world.wipe(wiped)
+        world.configure(wiped, {RETRY_JOIN: None})
+        world.run(4)
+        world.faults.inject(disks.StallDisk(slow, inf))
+        world.restart(wiped)
+        wait_for(world, lambda: world.status(wiped) and world.status(wiped)["leader"], 10)
+        standing = world.servers[wiped].agent.node.parts.standing
+        assert (standing.can_add, standing.has_joined) == (True, False)
+        world.run(10)
+        world.faults.clear(world.faults.rows)
+        wait_for(world, lambda: standing.has_joined, 30)
