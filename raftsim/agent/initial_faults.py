@@ -7,6 +7,7 @@ specify a `leadership_log`, which a request can't, because the server writes to 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import fields, replace
 from pathlib import Path
 from typing import Any, TypeVar
@@ -41,7 +42,8 @@ def read_initial_faults(
         settings = _with_overrides(settings, overrides)
         node_settings = _with_overrides(node_settings, overrides)
         if (log_path := document.pop("leadership_log", None)) is not None:
-            faults.record_leadership(LeadershipLog(Path(log_path)))
+            with suppress(OSError):  # The cluster's directory may have moved. The faults still apply.
+                faults.record_leadership(LeadershipLog(Path(log_path)))
         faults.change(document)
     except FileNotFoundError:
         pass

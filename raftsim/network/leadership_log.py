@@ -8,6 +8,7 @@ shared by all processes on a machine.
 from __future__ import annotations
 
 import asyncio
+import errno
 import os
 import struct
 import time
@@ -20,6 +21,7 @@ from raftsim.trace.events import Event
 from raftsim.trace.timeline.cluster_watch import ClusterWatch
 from raftsim.trace.timeline.leader_watch import RESOLUTION_S, Window, WorkingPeriod
 
+MAX_RECORDS: Final = 100_000
 _TICK_S: Final = 0.01
 _LATE_S: Final = RESOLUTION_S - _TICK_S  # On a busy machine, a fault can hit a process that is late for its tick.
 _RECORD: Final = struct.Struct("<B7x6d8x")  # The size divides a page's, so that a reader never sees half a record.
@@ -81,6 +83,8 @@ class LeadershipLog:
             self._file = None
 
     def _write(self, record: bytes, *, is_final: bool) -> None:
+        if self._offset >= MAX_RECORDS * _RECORD.size:
+            return
         with suppress(OSError):  # A measurement must not stop the server.
             if self._file is None:
                 self._file = os.open(self._path, os.O_WRONLY)
@@ -91,12 +95,14 @@ class LeadershipLog:
 
 
 def read_leadership_log(path: Path, name: str, running_at: float | None) -> tuple[list[WorkingPeriod], list[float]]:
-    """Return a server's working periods, and the times of its elections. Raises OSError.
+    """Return a server's working periods, and the times of its elections. Raises OSError, also if the log is full.
 
     `running_at` is a time before this call, or None if the server is down or paused.
     """
     content = path.read_bytes()
     records = list(_RECORD.iter_unpack(content[: len(content) // _RECORD.size * _RECORD.size]))
+    if len(records) >= MAX_RECORDS:
+        raise OSError(errno.EFBIG, "the leadership log is full", str(path))
     periods = []
     for number, (kind, *times, grace_s, longest_wait_s) in enumerate(records, 1):
         start, end = Window(*times[:2]), Window(*times[2:])

@@ -45,3 +45,10 @@ async def test_unreadable_faults_file_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "faults.json").mkdir()
     with pytest.raises(ConfigError, match=FAULTS):
         read_initial_faults(tmp_path, Settings(), NodeSettings(), OS_FILES)
+
+
+async def test_faults_apply_without_the_leadership_log(tmp_path):
+    document = {"leadership_log": str(tmp_path / "moved" / "log"), "links": {"cuts": [["a", "b"]]}}
+    (tmp_path / FAULTS).write_text(json.dumps(document))
+    faults, _, _ = read_initial_faults(tmp_path, Settings(), NodeSettings(), OS_FILES)
+    assert faults.links.cuts == {("a", "b")}

@@ -50,3 +50,15 @@ async def test_restarted_server_appends_to_the_log(clock, tmp_path):
     elected(tmp_path / "log").close()
     periods, elections = read_leadership_log(tmp_path / "log", "n1", None)
     assert [period.start.latest_s for period in periods] == elections == [10.0, 11.0]
+
+
+@pytest.mark.usefixtures("clock")
+async def test_full_log_stops_growing_and_is_not_used(monkeypatch, tmp_path):
+    monkeypatch.setattr(leadership_log, "MAX_RECORDS", 5)
+    sizes = []
+    for _ in range(4):
+        elected(tmp_path / "log").close()
+        sizes.append((tmp_path / "log").stat().st_size)
+    assert sizes[1] < sizes[2] == sizes[3]
+    with pytest.raises(OSError, match="full"):
+        read_leadership_log(tmp_path / "log", "n1", None)
