@@ -43,6 +43,7 @@ class Operator:
         self._api = api
         self._preferred: Sequence[str] = ()
         self._promoted: set[str] = set()  # IDs
+        self._removed: set[str] = set()  # the IDs of retired servers
 
     # Waiting
 
@@ -197,11 +198,23 @@ class Operator:
         running = set(map(deployment.id_of, deployment.running))
         for peer in sorted(peers, key=lambda peer: peer["id"] in running):  # Removing a dead peer may need a live one.
             if peer["id"] not in ids:
-                return f"removing {peer['address']} {describe(await self.remove(peer['id'], peer['address']))}"
+                return await self._remove_retired(peer)
         retired = sorted(deployment.enabled.difference(deployment.members))
         for name in retired:
             deployment.shut_down(name)
         return "a retired server may have rejoined before it stopped" if retired else ""
+
+    async def _remove_retired(self, peer: MemberStatus) -> str:
+        """Stop a server that has returned from its last removal. The oracle checks whether it had the right to."""
+        deployment = self.deployment
+        if peer["id"] in self._removed and not peer["voter"]:
+            for name in deployment.running:
+                if deployment.id_of(name) == peer["id"]:
+                    deployment.shut_down(name)
+        reply = await self.remove(peer["id"], peer["address"])
+        if reply.status == 200:
+            self._removed.add(peer["id"])
+        return f"removing {peer['address']} {describe(reply)}"
 
     def start_disabled_members(self) -> None:
         """Start the servers that an unfinished procedure left down."""
