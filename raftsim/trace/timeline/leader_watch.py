@@ -157,11 +157,14 @@ class LeaderWatch:
     def _period(self, start: Window, until: Window, grace_s: float, *, is_open: bool) -> WorkingPeriod:
         """Return the period up to `until`, or up to the last proof if the next one was overdue by then."""
         patience_s = self._patience_s()
-        if until.earliest_s - self._waiting_since_s > patience_s:
+        wait_s = until.earliest_s - self._waiting_since_s
+        if wait_s > patience_s:
             end, is_open, grace_s = Window(self._proven_s, self._waiting_since_s), False, patience_s
         else:
             end = Window(min(self._waiting_since_s, until.earliest_s), until.latest_s)
-        return WorkingPeriod(self._name, start, end, is_open, grace_s, self._longest_wait_s)
+        # The unfinished wait may yet turn out to be an outage.
+        pending_s = wait_s if is_open and wait_s > RESOLUTION_S else 0.0
+        return WorkingPeriod(self._name, start, end, is_open, grace_s, max(self._longest_wait_s, pending_s))
 
     def _patience_s(self) -> float:
         usual_s = max(_median(self._commit_latencies_s), _median(self._round_latencies_s))

@@ -66,8 +66,6 @@ def _outages(periods: Sequence[WorkingPeriod], interventions: Sequence[Intervent
     repairs = [each for each in interventions if each.fault is None]
     last = periods[0]
     for period in periods[1:]:
-        if last.is_open:
-            return
         if period.start.latest_s > last.end.earliest_s:
             yield _outage(last, _cause_time(period.start, repairs) or period.start, period.leader, faults)
         if period.is_open or period.end.earliest_s >= last.end.earliest_s:
