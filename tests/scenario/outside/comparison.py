@@ -52,6 +52,7 @@ class Comparison:
     def __init__(self, trial, figures):
         self._trial = trial
         self._log = trial.log
+        self._servers = {server for server, _ in trial.log.attempts}
         self._figures = figures
         self._outages = figures["outages"] or []
         acknowledged = [write.acknowledged_s for write in self._log.writes if write.acknowledged_s < trial.end_s]
@@ -69,7 +70,7 @@ class Comparison:
     def is_conclusive(self):
         """Return whether the figures and the observer were precise enough that agreeing means something.
 
-        The stated precision may exceed the promised one only for a silence that follows writes that were already slow.
+        The stated precision may exceed the promised one only for a long wait after writes that were already slow.
         Before the fault, the observer must be able to resolve a single election timeout.
         """
         acted_s = self._trial.acted_s[0]
@@ -78,19 +79,26 @@ class Comparison:
         if PROMISED_PRECISION_S + 2 * calm_s >= Settings().election_timeout_min_s:
             return False
         excess_s = self._figures["precision_s"] - PROMISED_PRECISION_S
+        first, *writes = self._log.writes
+        waits = [Span(write.sent_s, write.acknowledged_s) for write in writes if write.sent_s > first.acknowledged_s]
+        end_s = self._figures["end_s"]
+        waits.append(Span(max(wait.start_s for wait in waits if wait.end_s <= end_s), end_s))  # still unanswered
         return excess_s <= 0 or any(
-            excess_s <= 2 * self._longest_write_s(silence.start_s)
-            for silence in self._silences
-            if silence.length_s >= excess_s
+            excess_s <= 2 * self._longest_write_s(max(wait.start_s, wait.end_s - excess_s))
+            for wait in (*waits, *self._silences)
+            if wait.length_s >= excess_s
         )
 
     def _resolution_s(self, silence):
         """Return how much of a silence may be due to sampling and latency, at both of its ends."""
         log = self._log
         sampling_s = longest_gap_s([sent_s for _, sent_s in log.attempts], silence)
-        before = [write for write in log.writes if write.acknowledged_s <= silence.start_s][-1:]
+        last_batch = Span(silence.start_s - self._usual_silence_s, silence.start_s)
+        before = [write for write in log.writes if last_batch.contains(write.acknowledged_s)]
         after = [write for write in log.writes if write.sent_s >= silence.end_s][:1]
-        latency_s = sum(write.acknowledged_s - write.sent_s for write in (*before, *after))
+        latency_s = sum(
+            max((write.acknowledged_s - write.sent_s for write in writes), default=0.0) for writes in (before, after)
+        )
         return 2 * max(self._usual_silence_s, sampling_s) + latency_s + self._longest_pause_s(silence)
 
     def _longest_pause_s(self, span):
@@ -125,8 +133,10 @@ class Comparison:
         for silence in self._silences:
             outages = self._outages_in(silence)
             reported_s = sum(span_of(outage).overlap_s(silence) for outage in outages)
-            # An outage has its own precision. The overall one also covers those that are too short to notice.
-            precision_s = sum(outage["precision_s"] for outage in outages) if outages else self._figures["precision_s"]
+            precision_s = sum(outage["precision_s"] for outage in outages)
+            # The overall precision covers the waits that don't count, which adjoin an outage only in a slow cluster.
+            if not outages or self._figures["precision_s"] > PROMISED_PRECISION_S:
+                precision_s += self._figures["precision_s"]
             excess_s = silence.length_s - reported_s - precision_s
             if excess_s > 0 and excess_s > (resolution_s := self._resolution_s(silence)):
                 yield (
@@ -208,7 +218,7 @@ class Comparison:
             yield f"wrong stall: {stall}, with the load {trial.case.load!r}"
         if stall is None or trial.case.load == IDLE:
             return
-        span = span_of(stall)
+        span = Span(stall["start_s"], min(span_of(stall).end_s, trial.end_s))  # The run outlasts the observer.
         for silence in self._silences:
             excess_s = silence.length_s - span.length_s
             if excess_s > 0 and excess_s > self._resolution_s(silence) + self._put_interval_s(silence):
@@ -226,7 +236,7 @@ class Comparison:
             histories = self._trial.report.histories.values()
             calls = sorted(operation.called for history in histories for operation in history)
             return longest_gap_s(calls, Span(span.start_s, span.start_s + ROUNDING_S))
-        puts, servers = self._trial.puts, len({server for server, _ in self._log.attempts})
+        puts, servers = self._trial.puts, len(self._servers)
         return max(longest_gap_s(puts[first::servers], span) for first in range(servers))
 
     def _elections(self):
@@ -234,6 +244,8 @@ class Comparison:
         sightings = self._log.sightings
         fewest = len({seen.term for seen in sightings if seen.has_leader and seen.received_s < self._trial.end_s})
         most = max(seen.term for seen in sightings)
+        if not any(seen.ready and seen.term == most for seen in sightings[-len(self._servers) :]):
+            most += 1  # An election may have ended after the last responses.
         for elections in {self._figures["elections"], self._trial.report.elections}:
             if not fewest <= elections <= most:
                 yield f"wrong elections: {elections}, but {fewest} of {most} terms had a leader"
@@ -247,8 +259,10 @@ class Comparison:
             yield f"wrong count: {dict(counts)}, but the run was told to send {sent} writes"
         if self._log.stored is not None and trial.case.load != CLIENTS:
             stored = sum(path.startswith(PUT_PREFIXES) for path in self._log.stored)
+            # A backlog can drain during the read. The observer writes more often, so it has the larger share.
+            late = sum(write.acknowledged_s >= trial.end_s for write in self._log.writes)
             for acknowledged in {counts["ok"], self._figures["acknowledged_writes"]}:
-                if not acknowledged <= stored <= acknowledged + counts["unknown"]:
+                if not acknowledged - late <= stored <= acknowledged + counts["unknown"]:
                     yield f"wrong count: {acknowledged} acknowledged, {counts['unknown']} unknown, and {stored} stored"
 
     def _client_counts(self):

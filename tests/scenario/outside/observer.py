@@ -63,10 +63,10 @@ class Observer:
         self.is_finished = False
         self._transport = transport
         self._repeat(self._write, cycle(servers), write_interval_s, self._read_back)
-        self._repeat(self._read_status, cycle(servers), status_interval_s, lambda: None)
+        self._repeat(self._read_status, cycle(servers), status_interval_s)
 
-    def _repeat(self, send, servers, interval_s, at_end):
-        if self.is_stopped:
+    def _repeat(self, send, servers, interval_s, at_end=None):
+        if self.is_stopped and at_end:
             at_end()
         else:
             send(next(servers), self._transport.now())
