@@ -101,6 +101,17 @@ def test_followers_of_a_dead_leader_do_not_split_their_votes() -> None:
     assert {terms_until_replaced(seed) for seed in range(100)} == {1}
 
 
+@pytest.mark.parametrize("seed", range(10))
+def test_last_messages_of_a_crashed_leader_do_not_delay_the_failover(seed: int) -> None:
+    world = World(3, seed=seed, network=NetworkModel(delay=Uniform(0.001, 0.02)))
+    old = elected(world)
+    world.run(1)
+    id = leading(world).id
+    assert world.run_until(lambda: any(message.src == id for message, _ in world.network.in_flight()), 1)
+    world.crash(old)
+    assert world.run_until(lambda: world.leader() is not None, SOON_S)
+
+
 @pytest.mark.parametrize("fault", ["isolate", "pause"])
 def test_unresponsive_leader_does_not_trigger_fast_failover(fault: str) -> None:
     world = World(5, seed=7)
