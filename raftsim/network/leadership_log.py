@@ -63,6 +63,7 @@ class LeadershipLog:
         now = time.monotonic()
         if now - self._ran_s > RESOLUTION_S and (leader := self._watch.leaders.get(_SELF)):
             leader.stopped(Window(self._ran_s, self._ran_s + _TICK_S), _LATE_S)
+            leader.resumed(now)
             self._has_open_record = False
         self._ran_s = now
         return now

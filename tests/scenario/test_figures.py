@@ -16,6 +16,10 @@ from raftsim.trace.timeline.read_figures import TraceFigures
 
 FOLLOWERS = "[follower:1, follower:2]"
 CLIENTS = "clients: [{name: app, count: 2, rate: 200/s}]"
+STALLS = [
+    "{disk: {node: leader, stall: 400ms}}, {put: 1}",
+    "{isolate: leader}, {put: 1, via: leader, wait: false}, {run: 300ms}, {heal: all}",
+]
 ALWAYS = "There was always a leader after the first election."
 tiers = pytest.mark.parametrize("tier", ["protocol", "agent"])
 
@@ -68,6 +72,28 @@ def test_stalled_disks_are_an_outage_without_an_election(servers, tier):
     assert (outage.fault.name, outage.next_leader, figures.elections) == ("stall", outage.old_leader, 1)
     assert outage.length_s == pytest.approx(0.4, abs=0.01)
     assert figures.write_stall_s == pytest.approx(0.4, abs=0.01)
+
+
+@tiers
+@pytest.mark.parametrize("stall", STALLS)
+def test_every_recurring_stall_is_an_outage(stall, tier):
+    figures, _ = run(f"{{repeat: 5, steps: [{stall}, {{run: 1s}}]}}", tier=tier)
+    assert [outage.length_s >= 0.3 for outage in figures.outages] == [True] * 5
+    assert figures.precision_s == 0.1
+
+
+@tiers
+@pytest.mark.parametrize("then", ["{run: 3s}", "{run: 500ms}, {put: 1}"])
+def test_pause_of_an_idle_leader_ends_when_it_resumes(then, tier):
+    head = "require_effects: false\ncluster: {election: [10s, 20s], heartbeat: 2s, leader: n1}"
+    figures, fault_s = run(f"{{pause: leader}}, {{run: 200ms}}, {{resume: all}}, {then}", head, tier)
+    assert (figures.outages[-1].start_s, figures.outages[-1].length_s) == (fault_s, pytest.approx(0.2))
+
+
+@pytest.mark.parametrize("for_ms", range(110, 210, 20))
+def test_precision_covers_an_outage_at_the_end_of_the_run(for_ms):
+    figures, _ = run(f"{{isolate: leader}}, {{run: {for_ms}ms}}")
+    assert figures.no_leader_s + figures.precision_s >= for_ms / 1000
 
 
 def test_leader_whose_configuration_is_in_a_snapshot_needs_a_quorum():

@@ -9,6 +9,7 @@ from raftsim.scenario.record_replay import run_traced
 from raftsim.trace.file import TraceReader
 from raftsim.trace.timeline.read_figures import TraceFigures
 from tests.report.runs import SCENARIOS, fault_scenario
+from tests.scenario.test_figures import STALLS, scenario_of
 from tests.web.node import page_output
 
 pytestmark = pytest.mark.integration
@@ -47,4 +48,11 @@ def test_every_fault_on_the_leader(tmp_path, name):
 def test_scenarios(tmp_path, name):
     path = str(tmp_path / "trace.jsonl")
     run_traced(load(str(SCENARIOS / f"{name}.yaml")), 1, lambda _: None, path)
+    assert_same_outages(path)
+
+
+@pytest.mark.parametrize("fault", [*STALLS, "{pause: leader}, {run: 5ms}, {resume: all}"])
+def test_recurring_faults(tmp_path, fault):
+    path = str(tmp_path / "trace.jsonl")
+    run_traced(scenario_of(f"{{repeat: 4, steps: [{fault}, {{run: 1s}}]}}"), 1, lambda _: None, path)
     assert_same_outages(path)

@@ -37,6 +37,7 @@ class ClusterWatch:
             events.REQUEST: self._on_request,
             events.OUTCOME: self._on_outcome,
             events.PAUSE: self._on_pause,
+            events.RESUME: self._on_resume,
             events.FAULT: self._on_fault,
             **dict.fromkeys(STOPS, self._on_stop),
         }
@@ -77,6 +78,10 @@ class ClusterWatch:
     def paused(self, now: float, name: str) -> None:
         if watch := self.leaders.get(name):
             watch.stopped(Window(now, now))
+
+    def resumed(self, now: float, name: str) -> None:
+        if watch := self.leaders.get(name):
+            watch.resumed(now)
 
     def stopped(self, now: float, name: str) -> None:
         self.paused(now, name)
@@ -127,6 +132,9 @@ class ClusterWatch:
 
     def _on_pause(self, event: Event) -> None:
         self.paused(event.time, event.node)
+
+    def _on_resume(self, event: Event) -> None:
+        self.resumed(event.time, event.node)
 
     def _on_stop(self, event: Event) -> None:
         self.stopped(event.time, event.node)

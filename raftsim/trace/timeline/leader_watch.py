@@ -57,6 +57,9 @@ class LeaderWatch:
         self._proven_s = 0.0
         self._waiting_since_s = inf  # since when the leader has been waiting for its next proof
         self._longest_wait_s = 0.0
+        self._resumed_s = inf  # when the process continued, if there has been no proof since
+        self._was_steady = False  # whether the previous period lasted longer than the resolution
+        self._recovered_s = -inf  # the end of the last outage that followed such a period
         self._entries: deque[tuple[int, float]] = deque()  # each uncommitted write's last index and time
         self._rounds: deque[tuple[int, float]] = deque(maxlen=_PENDING_ROUNDS)  # unconfirmed, with their start times
         self._last_round = -1
@@ -81,7 +84,8 @@ class LeaderWatch:
         while self._entries and self._entries[0][0] <= index:
             appended_s = self._entries.popleft()[1]
         self._prove(now, now)
-        if appended_s is not None:
+        # The writes that a stall held up don't show the usual latency, however often the stall recurs.
+        if appended_s is not None and now - self._recovered_s > RESOLUTION_S:
             self._commit_latencies_s.append(now - appended_s)
 
     def sent_heartbeat(self, now: float, round: int) -> None:
@@ -112,7 +116,11 @@ class LeaderWatch:
         """Record that the server stepped down, exited, or stopped running for a while."""
         if self._start is not None:
             self._on_end(self._period(self._start, when, grace_s, is_open=False))
+            self._was_steady = min(self._waiting_since_s, when.earliest_s) - self._start.latest_s > RESOLUTION_S
             self._start = None
+
+    def resumed(self, now: float) -> None:
+        self._resumed_s = now
 
     def current(self, now: float) -> WorkingPeriod | None:
         """Return the period that `on_end` hasn't received yet, if there is one."""
@@ -133,7 +141,8 @@ class LeaderWatch:
         if self._commit and not (self._entries or self._transfers):
             # If the previous round was lost, the leader may have recovered at any time since then.
             self._prove(now if previous_s is None else previous_s, now)
-        self._round_latencies_s.append(now - sent_s)
+        if now - self._waiting_since_s <= self._patience_s():  # Otherwise, a stall's backlog would excuse the stall.
+            self._round_latencies_s.append(now - sent_s)
 
     def _has_quorum(self, round: int) -> bool:
         for voters in self._quorums:
@@ -149,8 +158,12 @@ class LeaderWatch:
             elif self._start is not None:
                 self._longest_wait_s = max(self._longest_wait_s, wait_s)
         if self._start is None:
-            self._start = Window(earliest_s, now)
+            # A leader that had nothing to do when it resumed may have been able to commit ever since.
+            was_idle = self._resumed_s < self._waiting_since_s and wait_s <= self._patience_s()
+            self._start = Window(self._resumed_s if was_idle else earliest_s, now)
             self._longest_wait_s = 0.0
+            self._recovered_s = now if self._was_steady else -inf
+        self._resumed_s = inf
         self._proven_s = now
         self._waiting_since_s = now if self._entries or self._rounds or self._transfers else inf
 
@@ -162,13 +175,16 @@ class LeaderWatch:
             end, is_open, grace_s = Window(self._proven_s, self._waiting_since_s), False, patience_s
         else:
             end = Window(min(self._waiting_since_s, until.earliest_s), until.latest_s)
-        # The unfinished wait may yet turn out to be an outage.
-        pending_s = wait_s if is_open and wait_s > RESOLUTION_S else 0.0
+        # An unusual wait may yet turn out to be an outage, which could have started at the last proof.
+        is_unusual = is_open and wait_s > min(RESOLUTION_S, _SLOWDOWN * self._usual_s())
+        pending_s = until.earliest_s - self._proven_s if is_unusual else 0.0
         return WorkingPeriod(self._name, start, end, is_open, grace_s, max(self._longest_wait_s, pending_s))
 
     def _patience_s(self) -> float:
-        usual_s = max(_median(self._commit_latencies_s), _median(self._round_latencies_s))
-        return max(RESOLUTION_S, _SLOWDOWN * usual_s)
+        return max(RESOLUTION_S, _SLOWDOWN * self._usual_s())
+
+    def _usual_s(self) -> float:
+        return max(_median(self._commit_latencies_s), _median(self._round_latencies_s))
 
 
 def _median(latencies_s: Collection[float]) -> float:

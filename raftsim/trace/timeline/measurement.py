@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
@@ -87,7 +88,7 @@ def _outage(before: WorkingPeriod, end: Window, next_leader: str | None, faults:
 
 def _cause_time(window: Window, interventions: Sequence[Intervention]) -> Window | None:
     """Return the part of the window in which something was done to the cluster, or None if nothing was."""
-    inside = [each.when for each in interventions if _overlaps(each.when, window)]
+    inside = [each.when for each in _overlapping(interventions, window)]
     if not inside:
         return None
     latest_s = max(when.latest_s for when in inside)
@@ -96,13 +97,20 @@ def _cause_time(window: Window, interventions: Sequence[Intervention]) -> Window
 
 def _last_fault(start: Window, leader: str, faults: Sequence[Intervention]) -> InjectedFault | None:
     """Return the last fault before an outage. If several coincide with its start, prefer the first on the leader."""
-    earlier = [each for each in faults if each.when.earliest_s <= start.latest_s]
-    on_leader = [each for each in earlier if each.fault and each.fault.server == leader and _overlaps(each.when, start)]
-    return (on_leader[:1] or earlier)[-1].fault if earlier else None
+    for each in _overlapping(faults, start):
+        if each.fault and each.fault.server == leader:
+            return each.fault
+    earlier = _count_started(faults, start.latest_s)
+    return faults[earlier - 1].fault if earlier else None
 
 
-def _overlaps(first: Window, second: Window) -> bool:
-    return first.earliest_s <= second.latest_s and second.earliest_s <= first.latest_s
+def _overlapping(interventions: Sequence[Intervention], window: Window) -> Sequence[Intervention]:
+    first = bisect_left(interventions, window.earliest_s, key=lambda each: each.when.latest_s)
+    return interventions[first : _count_started(interventions, window.latest_s)]
+
+
+def _count_started(interventions: Sequence[Intervention], by_s: float) -> int:
+    return bisect_right(interventions, by_s, key=lambda each: each.when.earliest_s)
 
 
 def _middle(window: Window) -> float:

@@ -39,6 +39,9 @@ class TraceFigures:
             case events.PAUSE:
                 self._cluster.paused(now, name)
                 self._add(now, InjectedFault("pause", name, now))
+            case events.RESUME:
+                self._cluster.resumed(now, name)
+                self._add(now, None)
             case events.FAULT:
                 self._note_fault(now, fields)
             case kind if kind in STOPS:

@@ -21,6 +21,9 @@ export class LeaderWatch {
   #start = null;
   #provenAt = 0;
   #waitingSince = Infinity;
+  #resumedAt = Infinity;
+  #wasSteady = false;
+  #recoveredAt = -Infinity;
   /** @type {{index: number, time: number}[]} */
   #entries = [];
   /** @type {{round: number, time: number}[]} */
@@ -57,7 +60,7 @@ export class LeaderWatch {
     let entry;
     while (this.#entries.length && this.#entries[0].index <= index) entry = this.#entries.shift();
     this.#prove(now, now);
-    if (entry) append(this.#commitLatencies, now - entry.time, LATENCIES);
+    if (entry && now - this.#recoveredAt > RESOLUTION_S) append(this.#commitLatencies, now - entry.time, LATENCIES);
   }
 
   /** @param {number} now @param {number} round */
@@ -92,8 +95,15 @@ export class LeaderWatch {
   /** Record that the server stepped down, exited, or stopped running for a while. @param {number} now */
   stopped(now) {
     const period = this.current(now);
-    if (period) this.onEnd({ ...period, isOpen: false });
+    if (!period) return;
+    this.onEnd({ ...period, isOpen: false });
+    this.#wasSteady = Math.min(this.#waitingSince, now) - period.start[1] > RESOLUTION_S;
     this.#start = null;
+  }
+
+  /** @param {number} now */
+  resumed(now) {
+    this.#resumedAt = now;
   }
 
   /** Return the period that `onEnd` hasn't received yet. @param {number} now @returns {WorkingPeriod | null} */
@@ -122,7 +132,7 @@ export class LeaderWatch {
       [previous, latest] = [latest, this.#rounds.shift()];
     if (!latest) return;
     if (this.#commit && !this.#entries.length && !this.#transfers.size) this.#prove(previous?.time ?? now, now);
-    append(this.#roundLatencies, now - latest.time, LATENCIES);
+    if (!this.#isOverdue(now)) append(this.#roundLatencies, now - latest.time, LATENCIES);
   }
 
   /** @param {number} round */
@@ -134,7 +144,12 @@ export class LeaderWatch {
   /** @param {number} earliest @param {number} now */
   #prove(earliest, now) {
     if (this.#isOverdue(now)) this.stopped(now);
-    this.#start ??= [earliest, now];
+    if (!this.#start) {
+      const wasIdle = this.#resumedAt < this.#waitingSince && !this.#isOverdue(now);
+      this.#start = [wasIdle ? this.#resumedAt : earliest, now];
+      this.#recoveredAt = this.#wasSteady ? now : -Infinity;
+    }
+    this.#resumedAt = Infinity;
     this.#provenAt = now;
     this.#waitingSince = this.#isWaiting ? now : Infinity;
   }

@@ -60,6 +60,9 @@ export class Leadership {
     else if (kind === "pause") {
       watch?.stopped(time);
       this.#faultTimes.push(time);
+    } else if (kind === "resume") {
+      watch?.resumed(time);
+      this.#repairTimes.push(time);
     } else if (kind === "fault") this.#noteFault(fields);
     else if (kind === "crash" || kind === "halt" || kind === "error") this.#stop(node);
     else if (watch) noteLeaderEvent(watch, time, kind, fields);
@@ -120,7 +123,6 @@ export class Leadership {
     if (!last) return null;
     const outages = [];
     for (const period of periods) {
-      if (last.isOpen) break;
       if (period.start[1] > last.end[0])
         outages.push(this.#outage(last, causeTime(period.start, this.#repairTimes) ?? period.start, period.leader));
       if (period.isOpen || period.end[0] >= last.end[0]) last = period;
