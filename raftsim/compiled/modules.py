@@ -55,6 +55,7 @@ _COMPILED: Final = (
     "bughunt/explore/cluster_states.py",
     "bughunt/explore/dead_ends.py",
     "bughunt/explore/invariants.py",
+    "bughunt/explore/membership_events.py",
     "bughunt/explore/server_transitions.py",
     "bughunt/explore/state_search.py",
     "bughunt/explore/symmetry.py",

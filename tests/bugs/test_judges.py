@@ -22,7 +22,7 @@ from raftsim import __version__
 from raftsim.bughunt.explore import cluster_states, invariants
 from raftsim.bughunt.explore.dead_ends import GOAL_LABELS, GOALS
 from raftsim.bughunt.explore.invariants import History
-from raftsim.bughunt.explore.server_transitions import ServerSummary, Step
+from raftsim.bughunt.explore.server_transitions import Membership, ServerSummary, Step
 from raftsim.bughunt.swarm import final_repair
 from raftsim.bughunt.swarm.swarm_run import run_traced
 from raftsim.check import UNKNOWN, CheckResult, Operation
@@ -92,6 +92,8 @@ TRACES["ordering"] = commit_index_falls  # the first one also violates "terms ri
 SERVER_INVARIANTS = [rule.name for rule in INVARIANTS]
 GRADER_INVARIANTS = [rule.invariant.name for rule in RULES]
 # For each `explore` invariant: the history, the logs of two servers, the commit index of the first, and its step.
+# Any further item has other fields of the first server.
+BOTH, OTHER = (Membership(1, frozenset(voters), frozenset(voters)) for voters in ({0, 1}, {1}))
 STATES = {
     "no exception": (History(), (1,), (1,), 1, {"error": "KeyError"}),
     "ordering": (History(), (1,), (1,), 0, {}),
@@ -101,6 +103,15 @@ STATES = {
     "commit on a quorum": (History(), (1, 2), (1,), 2, {"committed": 2}),
     "state machine safety": (History((), (1,), (1,)), (2,), (1,), 1, {}),
     "log matching": (History(), (1, 2), (2, 2), 1, {}),
+    "configuration safety": (History(), (1,), (1,), 1, {}, {"in_use": OTHER}),
+    "voters only": (
+        History(),
+        (1,),
+        (1,),
+        1,
+        {},
+        {"term": 3, "role": "candidate", "configs": (OTHER,), "in_use": OTHER},
+    ),
 }
 # Whether a step could have broken the rule: by the history before it, the new states, the step, and the old state.
 COULD_VIOLATE = {
@@ -112,6 +123,8 @@ COULD_VIOLATE = {
     "commit on a quorum": lambda _, __, step, ___: step.committed,
     "state machine safety": lambda _, views, __, ___: all(view.commit > 1 for view in views),
     "log matching": lambda _, views, __, ___: len({view.log for view in views}) > 1,
+    "configuration safety": lambda _, views, __, ___: any(len(view.configs) > 1 for view in views),
+    "voters only": lambda _, views, __, old: len(old.configs) > 1 and all(view.role != "leader" for view in views),
 }
 
 
@@ -157,7 +170,7 @@ COMMANDS = {
     "judge-test": (GRADER_INVARIANTS, ["judge", "trace.jsonl"], 1, 0),  # a trace of `raftsim test`
     "shrink": (SERVER_INVARIANTS, ["shrink", "run.yaml", "-seed=1"], 0, 3),
     "test": (GRADER_INVARIANTS, ["test", USER_RAFT, "-seeds=1", "-only=snapshots", "-servers=5", "-j=1"], 1, 0),
-    "explore": (STATES, ["explore", "-nodes=2", "-terms=2"], 1, 0),
+    "explore": (STATES, ["explore", "-nodes=2", "-terms=2", "-entries=0", "-changes=1"], 1, 0),
 }
 
 
@@ -199,9 +212,11 @@ def inject_events(events, patch):
 
 def inject_state(state, patch):
     """Make every exploration check this state."""
-    history, log, other, commit, step = state
-    views = [ServerSummary(2, "leader", log, commit), ServerSummary(2, "follower", other, 0)]
-    verdict = invariants.check_invariants(history, views, 0, Step(0, (), **step), ServerSummary(2, "leader", log, 1))
+    history, log, other, commit, step, *fields = state
+    first = replace(ServerSummary(2, "leader", log, commit, (BOTH,), BOTH), **dict(*fields))
+    views = [first, ServerSummary(2, "follower", other, 0, (BOTH,), BOTH)]
+    old = replace(first, term=2, role="leader", commit=1)
+    verdict = invariants.check_invariants(history, views, 0, Step(0, (), **step), old)
     patch.setattr(cluster_states, "check_invariants", lambda *_: verdict)
 
 

@@ -6,12 +6,13 @@
 - `cluster_states.py`: cluster states and the actions that are possible in each
 - `server_transitions.py`: the transitions of a single server
 - `invariants.py`: the checks that run on each state
+- `membership_events.py`: the situations that membership changes should reach
 - `state_hash.py`, `irrelevant_fields.py`, and `symmetry.py`: which states are treated as equivalent
 - `counterexample.py`: converts the path to a violation into a scenario
 - `action_text.py`: describes the actions on that path
 - `machine_orders.py`: explores a custom state machine instead of Raft
 
-Time isn't modeled, so pre-vote, check-quorum, and leader stickiness are disabled. Membership changes and snapshots
-aren't explored either. Neither are events that arrive while a disk write is in progress, except that a server may crash
-before any write.
+Time isn't modeled, so pre-vote, check-quorum, leader stickiness, and fast failover are disabled. Joint configurations,
+lost disks, and snapshots aren't explored either. Neither are events that arrive while a disk write is in progress,
+except that a server may crash before any write.
 """

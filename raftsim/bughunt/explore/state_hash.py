@@ -12,6 +12,7 @@ from dataclasses import fields, is_dataclass
 from typing import Any, Final
 
 from raftsim.raft.config import Config
+from raftsim.raft.raft import Raft
 
 # Timestamps (time isn't modeled), diagnostics for operators, and fields that are empty between turns.
 IGNORED: Final = frozenset(
@@ -42,7 +43,7 @@ IGNORED: Final = frozenset(
         "contact",
         "contact_error_s",
         "heartbeat_sent",
-        "catch_up",
+        "catch_up",  # see `freeze_server`
         # Window fields. The commands are too small to fill a window, so its estimates have no effect.
         "inflight_bytes",
         "limit_bytes",
@@ -59,6 +60,19 @@ IGNORED: Final = frozenset(
     }
 )
 Frozen = Hashable
+
+
+def freeze_server(raft: Raft) -> Frozen:
+    """Freeze a server, including how far each non-voter is from a promotion.
+
+    No time passes, so a non-voter that has reached its first goal stays caught up.
+    """
+    goals = frozenset(
+        (name, 0 if progress.catch_up.last_was_short else progress.catch_up.goal)
+        for name, progress in raft.progress.items()
+        if name in raft.config.learners
+    )
+    return (freeze(raft), goals) if goals else freeze(raft)
 
 
 def freeze(value: Any) -> Frozen:

@@ -31,6 +31,16 @@ FOUND = {  # sufficient bounds, and the first invariant that's violated
     "heartbeat-commits": (TWO_TERMS, "state machine safety"),
 }
 DEAD_ENDS = {"lower-terms-dropped": {"nodes": 2, "terms": 3, "entries": 0, "crashes": 1}}  # found by -reachable
+ONE_CHANGE = TWO_TERMS | {"changes": 1}
+WITH_CHANGES = {  # test_membership_changes.py finds these, and runs their counterexamples
+    "removed-leader-counts-itself": (ONE_CHANGE, "commit on a quorum"),
+    "learners-count": (ONE_CHANGE | {"nodes": 2, "spares": 1, "terms": 1}, "commit on a quorum"),
+    "early-change": (ONE_CHANGE, "configuration safety"),
+    "two-changes": (ONE_CHANGE | {"changes": 2}, "configuration safety"),
+    "config-not-rolled-back": (ONE_CHANGE, "configuration safety"),
+    "non-voter-stands": (ONE_CHANGE, "voters only"),
+    "leaving-server-never-stands": (ONE_CHANGE | {"nodes": 2, "crashes": 1}, GOALS[0].name),
+}
 # Within these bounds, the mutants below have no effect unless they're in TOO_LARGE or OTHERS.
 SMALL = {"nodes": 2, "terms": 2, "entries": 1, "crashes": 1}
 NOT_EXPLORED = {  # mutant module -> the feature that explore doesn't model
@@ -41,7 +51,7 @@ NOT_EXPLORED = {  # mutant module -> the feature that explore doesn't model
     "durability": "disks: a write ends before the next input",
     "liveness": "clocks",
     "machines": "the state machine",
-    "membership": "membership changes",
+    "membership": "joint configurations, and changes that involve snapshots, clocks, transfers, or requests",
     "reads": "reads",
     "recovery": "lost disks, and the files of a log",
     "snapshots": "snapshots",
@@ -57,7 +67,6 @@ TOO_LARGE = {  # what the bug needs beyond bounds that can be explored in minute
 OTHERS = {
     "repeated-request-refused": "the next term ends it",
     "pre-vote-binds": "there are no pre-votes",
-    "non-voter-stands": "all servers are voters",
     "stale-self-vote": "a write ends before the next input",
     "no-opening-entry": "the next command of a client ends it",
     "probe-stops": "a window has one Append",
@@ -100,8 +109,8 @@ def test_dead_end_is_found(id: str, bounds: dict[str, Any]) -> None:
         assert explore(package, bounds, DeadEndExplorer.__name__).violation.invariant == GOALS[1].name
 
 
-REMAINING = [id for id in CATALOGUE if id not in FOUND.keys() | DEAD_ENDS]
-SAMPLE = {"vote-forgotten", "no-opening-entry", "early-change"}  # one for each table of reasons
+REMAINING = [id for id in CATALOGUE if id not in FOUND | DEAD_ENDS | WITH_CHANGES]
+SAMPLE = {"vote-forgotten", "no-opening-entry", "removal-unconfirmed"}  # one for each table of reasons
 
 
 def test_every_remaining_mutant_has_a_reason() -> None:
