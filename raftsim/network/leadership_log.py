@@ -24,7 +24,7 @@ from raftsim.trace.timeline.leader_watch import RESOLUTION_S, Window, WorkingPer
 MAX_RECORDS: Final = 100_000
 _TICK_S: Final = 0.01
 _LATE_S: Final = RESOLUTION_S - _TICK_S  # On a busy machine, a fault can hit a process that is late for its tick.
-_RECORD: Final = struct.Struct("<B7x6d8x")  # The size divides a page's, so that a reader never sees half a record.
+_RECORD: Final = struct.Struct("<B7x7d")  # The size divides a page's, so that a reader never sees half a record.
 _ELECTED, _ENDED, _OPEN = range(3)
 _SELF: Final = "self"
 
@@ -54,7 +54,7 @@ class LeadershipLog:
             elections = self._watch.elections
             self._watch(Event(now, _SELF, kind, subject))
             if self._watch.elections > elections:
-                self._write(_RECORD.pack(_ELECTED, now, now, now, now, 0.0, 0.0), is_final=True)
+                self._write(_RECORD.pack(_ELECTED, now, now, now, now, 0.0, 0.0, now), is_final=True)
             if kind == events.ROLE or (kind == events.COMMIT and not self._has_open_record):
                 self._save()
 
@@ -105,17 +105,19 @@ def read_leadership_log(path: Path, name: str, running_at: float | None) -> tupl
     if len(records) >= MAX_RECORDS:
         raise OSError(errno.EFBIG, "the leadership log is full", str(path))
     periods = []
-    for number, (kind, *times, grace_s, longest_wait_s) in enumerate(records, 1):
+    for number, (kind, *times, grace_s, longest_wait_s, proven_s) in enumerate(records, 1):
         start, end = Window(*times[:2]), Window(*times[2:])
         is_current = number == len(records) and running_at is not None and running_at - end.latest_s <= RESOLUTION_S
         if kind == _OPEN and not is_current:
             end, grace_s = Window(end.earliest_s, end.latest_s + _TICK_S), _LATE_S
         if kind != _ELECTED:
-            periods.append(WorkingPeriod(name, start, end, kind == _OPEN and is_current, grace_s, longest_wait_s))
+            is_open = kind == _OPEN and is_current
+            periods.append(WorkingPeriod(name, start, end, is_open, grace_s, longest_wait_s, proven_s))
     return periods, [time_s for kind, time_s, *_ in records if kind == _ELECTED]
 
 
 def _pack(period: WorkingPeriod) -> bytes:
     start, end = period.start, period.end
     times = start.earliest_s, start.latest_s, end.earliest_s, end.latest_s
-    return _RECORD.pack(_OPEN if period.is_open else _ENDED, *times, period.grace_s, period.longest_wait_s)
+    kind = _OPEN if period.is_open else _ENDED
+    return _RECORD.pack(kind, *times, period.grace_s, period.longest_wait_s, period.proven_s)

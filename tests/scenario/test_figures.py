@@ -20,6 +20,7 @@ STALLS = [
     "{disk: {node: leader, stall: 400ms}}, {put: 1}",
     "{isolate: leader}, {put: 1, via: leader, wait: false}, {run: 300ms}, {heal: all}",
 ]
+SLOW_CLOCK = "{clock: {node: leader, rate: 0.01}}, {run: 150ms}"
 ALWAYS = "There was always a leader after the first election."
 tiers = pytest.mark.parametrize("tier", ["protocol", "agent"])
 
@@ -94,6 +95,24 @@ def test_pause_of_an_idle_leader_ends_when_it_resumes(then, tier):
 def test_precision_covers_an_outage_at_the_end_of_the_run(for_ms):
     figures, _ = run(f"{{isolate: leader}}, {{run: {for_ms}ms}}")
     assert figures.no_leader_s + figures.precision_s >= for_ms / 1000
+
+
+@pytest.mark.parametrize("before", ["{run: 1ms}", SLOW_CLOCK])
+@pytest.mark.parametrize("for_ms", [1, 50, 120, 250])
+def test_run_that_ends_soon_after_a_fault_does_not_claim_a_leader(before, for_ms):
+    figures, _ = run(f"{before}, {{isolate: leader}}, {{run: {for_ms}ms}}", "require_effects: false")
+    assert figures.no_leader_s + figures.precision_s >= for_ms / 1000 - 1e-9
+    assert figures.outages or f"too soon after {figures.last_fault} " in summary(figures)
+
+
+@tiers
+def test_isolated_leader_with_a_slow_clock_does_not_hide_outages(tier):
+    steps = "{isolate: leader}, {run: 2s}, {pause: leader}, {run: 500ms}"
+    figures, first_s = run(f"{SLOW_CLOCK}, {steps}", "require_effects: false", tier)
+    isolation, pause = figures.outages
+    assert isolation.start_s == pytest.approx(first_s + 0.15, abs=isolation.precision_s + 1e-9)
+    assert isolation.precision_s <= 0.1
+    assert (isolation.ended, pause.ended) == (True, False)
 
 
 def test_leader_whose_configuration_is_in_a_snapshot_needs_a_quorum():

@@ -9,7 +9,7 @@ from raftsim.scenario.record_replay import run_traced
 from raftsim.trace.file import TraceReader
 from raftsim.trace.timeline.read_figures import TraceFigures
 from tests.report.runs import SCENARIOS, fault_scenario
-from tests.scenario.test_figures import STALLS, scenario_of
+from tests.scenario.test_figures import SLOW_CLOCK, STALLS, scenario_of
 from tests.web.node import page_output
 
 pytestmark = pytest.mark.integration
@@ -48,6 +48,14 @@ def test_every_fault_on_the_leader(tmp_path, name):
 def test_scenarios(tmp_path, name):
     path = str(tmp_path / "trace.jsonl")
     run_traced(load(str(SCENARIOS / f"{name}.yaml")), 1, lambda _: None, path)
+    assert_same_outages(path)
+
+
+@pytest.mark.parametrize("first", [SLOW_CLOCK, "{isolate: follower}, {run: 20ms}"])
+def test_fault_after_the_last_proof(tmp_path, first):
+    path = str(tmp_path / "trace.jsonl")
+    steps = f"{first}, {{isolate: leader}}, {{run: 2s}}, {{heal: all}}, {{run: 2s}}, {{pause: leader}}, {{run: 1s}}"
+    run_traced(scenario_of(steps), 1, lambda _: None, path)
     assert_same_outages(path)
 
 

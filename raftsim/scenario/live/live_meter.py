@@ -40,16 +40,17 @@ class LiveMeter(Meter):
                 own_periods, own_elections = read_leadership_log(node.leadership_path, name, running_at)
             except OSError:
                 return None  # The server was started without the log, and may have been a leader.
-            periods += (
-                replace(each, start=self._shifted(each.start), end=self._shifted(each.end)) for each in own_periods
-            )
+            periods += map(self._shifted, own_periods)
             elected_s += own_elections
         # The election that preceded the start counts, as it does in a simulation.
         elections = sum(time_s >= self.started for time_s in elected_s) + any(each < self.started for each in elected_s)
         return Leadership(periods, elections, max(RESOLUTION_S, self._heartbeat_s))
 
-    def _shifted(self, window: Window) -> Window:
-        return Window(window.earliest_s - self.started, window.latest_s - self.started)
+    def _shifted(self, period: WorkingPeriod) -> WorkingPeriod:
+        start, end = (
+            Window(each.earliest_s - self.started, each.latest_s - self.started) for each in (period.start, period.end)
+        )
+        return replace(period, start=start, end=end, proven_s=period.proven_s - self.started)
 
 
 class PolledLeaders:

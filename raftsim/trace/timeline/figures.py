@@ -64,6 +64,7 @@ class Figures:
     write_stall: WriteStall | None = None
     elections: int | None = None
     acknowledged_writes: int | None = None
+    last_fault: InjectedFault | None = None
 
     @property
     def no_leader_s(self) -> float | None:
@@ -87,20 +88,26 @@ class Figures:
             "write_stall": self.write_stall and _plain_stall(self.write_stall),
             "elections": self.elections,
             "acknowledged_writes": self.acknowledged_writes,
+            "last_fault": _plain_fault(self.last_fault),
         }
 
 
 def _plain_outage(outage: Outage) -> dict[str, Any]:
-    fault = outage.fault
     return {
         "start_s": _rounded(outage.start_s),
         "length_s": _rounded(outage.length_s),
         "precision_s": _rounded(outage.precision_s),
         "ended": outage.ended,
-        "fault": fault and {"name": fault.name, "server": fault.server or None, "at_s": _rounded(fault.at_s)},
+        "fault": _plain_fault(outage.fault),
         "old_leader": outage.old_leader,
         "next_leader": outage.next_leader,
     }
+
+
+def _plain_fault(fault: InjectedFault | None) -> dict[str, Any] | None:
+    if fault is None:
+        return None
+    return {"name": fault.name, "server": fault.server or None, "at_s": _rounded(fault.at_s)}
 
 
 def _plain_stall(stall: WriteStall) -> dict[str, Any]:

@@ -47,5 +47,8 @@ def _leadership(figures: Figures, duration_text: DurationText) -> str:
     if figures.outages is None or figures.no_leader_s is None:
         return "No leader ever committed an entry" if figures.elections else "No leader was ever elected"
     if not figures.outages:
+        fault = figures.last_fault
+        if fault and (figures.end_s or 0.0) - fault.at_s <= (figures.precision_s or 0.0):
+            return f"No outage was observed, but the run ended too soon after {fault} to rule one out"
         return "There was always a leader after the first election"
     return f"No leader for {duration_text(figures.no_leader_s)}{' in total' if len(figures.outages) > 1 else ''}"

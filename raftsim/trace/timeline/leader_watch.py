@@ -32,7 +32,8 @@ class WorkingPeriod:
     """A period in which `leader` could commit. If `is_open`, it hadn't ended when it was last observed, at `end`.
 
     A fault up to `grace_s` after `end` can still be what ended it, by interrupting work that was already under way.
-    `longest_wait_s` is the longest wait for a proof that was accepted as slowness.
+    `longest_wait_s` is the longest wait for a proof that was accepted as slowness. If the last proof, at
+    `proven_s`, is before `end`, nothing tested the leader in between.
     """
 
     leader: str
@@ -41,6 +42,11 @@ class WorkingPeriod:
     is_open: bool = False
     grace_s: float = 0.0
     longest_wait_s: float = 0.0
+    proven_s: float = inf
+
+    @property
+    def certain_until_s(self) -> float:
+        return min(self.proven_s, self.end.earliest_s)
 
 
 class LeaderWatch:
@@ -55,6 +61,7 @@ class LeaderWatch:
         self._commit = 0
         self._start: Window | None = None
         self._proven_s = 0.0
+        self._last_proof_s = 0.0  # `_proven_s` without the assumption that an idle leader still works
         self._waiting_since_s = inf  # since when the leader has been waiting for its next proof
         self._longest_wait_s = 0.0
         self._resumed_s = inf  # when the process continued, if there has been no proof since
@@ -164,21 +171,23 @@ class LeaderWatch:
             self._longest_wait_s = 0.0
             self._recovered_s = now if self._was_steady else -inf
         self._resumed_s = inf
-        self._proven_s = now
+        self._proven_s = self._last_proof_s = now
         self._waiting_since_s = now if self._entries or self._rounds or self._transfers else inf
 
     def _period(self, start: Window, until: Window, grace_s: float, *, is_open: bool) -> WorkingPeriod:
-        """Return the period up to `until`, or up to the last proof if the next one was overdue by then."""
+        """Return the period up to `until`, or up to the last proof if the next one was overdue or never came."""
         patience_s = self._patience_s()
         wait_s = until.earliest_s - self._waiting_since_s
-        if wait_s > patience_s:
-            end, is_open, grace_s = Window(self._proven_s, self._waiting_since_s), False, patience_s
+        # An unusual wait may yet turn out to be an outage, which could have started at the last proof.
+        is_unusual = wait_s > min(RESOLUTION_S, _SLOWDOWN * self._usual_s())
+        if wait_s > patience_s or (is_unusual and not is_open):
+            grace_s = patience_s if wait_s > patience_s else until.latest_s - self._waiting_since_s + grace_s
+            end, is_open = Window(self._proven_s, self._waiting_since_s), False
         else:
             end = Window(min(self._waiting_since_s, until.earliest_s), until.latest_s)
-        # An unusual wait may yet turn out to be an outage, which could have started at the last proof.
-        is_unusual = is_open and wait_s > min(RESOLUTION_S, _SLOWDOWN * self._usual_s())
-        pending_s = until.earliest_s - self._proven_s if is_unusual else 0.0
-        return WorkingPeriod(self._name, start, end, is_open, grace_s, max(self._longest_wait_s, pending_s))
+        pending_s = until.earliest_s - self._proven_s if is_unusual and is_open else 0.0
+        proven_s = inf if self._last_round < 0 else self._last_proof_s  # Without heartbeats, no proof is due.
+        return WorkingPeriod(self._name, start, end, is_open, grace_s, max(self._longest_wait_s, pending_s), proven_s)
 
     def _patience_s(self) -> float:
         return max(RESOLUTION_S, _SLOWDOWN * self._usual_s())

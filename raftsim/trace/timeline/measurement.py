@@ -49,8 +49,12 @@ def measure(
     if not periods:
         return replace(unmeasured, elections=leadership.elections)
     first_leader_s = max(0.0, periods[0].start.latest_s)
-    outages = tuple(_outages(periods, interventions, end_s))
+    faults = [each for each in interventions if each.fault is not None]
+    repairs = [each for each in interventions if each.fault is None]
+    outages = tuple(_outages(periods, faults, repairs, end_s))
     errors_s = [outage.precision_s for outage in outages] + [period.longest_wait_s for period in periods]
+    if periods[-1].is_open and (untested := _cause_time(Window(periods[-1].certain_until_s, end_s), faults)):
+        errors_s.append(end_s - untested.earliest_s)
     return replace(
         unmeasured,
         first_leader_s=first_leader_s,
@@ -58,27 +62,32 @@ def measure(
         precision_s=max(leadership.resolution_s, *errors_s),
         write_stall=longest_stall(requests, first_leader_s, end_s, [(gap.start_s, gap.end_s) for gap in outages]),
         elections=leadership.elections,
+        last_fault=faults[-1].fault if faults else None,
     )
 
 
-def _outages(periods: Sequence[WorkingPeriod], interventions: Sequence[Intervention], end_s: float) -> Iterator[Outage]:
+def _outages(
+    periods: Sequence[WorkingPeriod], faults: Sequence[Intervention], repairs: Sequence[Intervention], end_s: float
+) -> Iterator[Outage]:
     """Yield the gaps between the periods, which can overlap because an old leader learns late of a new one."""
-    faults = [each for each in interventions if each.fault is not None]
-    repairs = [each for each in interventions if each.fault is None]
     last = periods[0]
     for period in periods[1:]:
-        if period.start.latest_s > last.end.earliest_s:
+        if period.start.latest_s > last.certain_until_s:
             yield _outage(last, _cause_time(period.start, repairs) or period.start, period.leader, faults)
-        if period.is_open or period.end.earliest_s >= last.end.earliest_s:
+        if period.is_open or period.certain_until_s >= last.certain_until_s:
             last = period
     if not last.is_open and last.end.earliest_s <= end_s:
         yield _outage(last, Window(end_s, end_s), None, faults)
 
 
 def _outage(before: WorkingPeriod, end: Window, next_leader: str | None, faults: Sequence[Intervention]) -> Outage:
-    unproven = Window(before.end.earliest_s, min(before.end.latest_s, end.latest_s))
+    # A leader that didn't notice its successor can't vouch for any time after its last proof.
+    earliest_s = before.end.earliest_s if before.end.earliest_s <= end.latest_s else before.certain_until_s
+    unproven = Window(earliest_s, min(before.end.latest_s, end.latest_s))
     vulnerable = Window(unproven.earliest_s, min(before.end.latest_s + before.grace_s, end.latest_s))
     start = _cause_time(vulnerable, faults) or unproven
+    if untested := _cause_time(Window(before.certain_until_s, earliest_s), faults):
+        start = Window(untested.earliest_s, start.latest_s)  # An earlier fault may already have stopped the leader.
     start_s = _middle(start)
     start_error_s = max(start.latest_s - start_s, start_s - unproven.latest_s)
     precision_s = start_error_s + (end.latest_s - _middle(end))

@@ -6,7 +6,7 @@
  */
 
 /** The earliest and latest bounds on a time. @typedef {[number, number]} Window */
-/** @typedef {{leader: string, start: Window, end: Window, isOpen: boolean, grace_s: number}} WorkingPeriod */
+/** @typedef {{leader: string, start: Window, end: Window, isOpen: boolean, grace_s: number, certainUntil: number}} WorkingPeriod */
 
 export const RESOLUTION_S = 0.1;
 const SLOWDOWN = 2;
@@ -20,6 +20,7 @@ export class LeaderWatch {
   /** @type {Window | null} */
   #start = null;
   #provenAt = 0;
+  #lastProofAt = 0;
   #waitingSince = Infinity;
   #resumedAt = Infinity;
   #wasSteady = false;
@@ -96,6 +97,12 @@ export class LeaderWatch {
   stopped(now) {
     const period = this.current(now);
     if (!period) return;
+    const wait_s = now - this.#waitingSince;
+    if (period.isOpen && wait_s > Math.min(RESOLUTION_S, SLOWDOWN * this.#usual())) {
+      period.end = [this.#provenAt, this.#waitingSince];
+      period.certainUntil = Math.min(period.certainUntil, this.#provenAt);
+      period.grace_s = wait_s;
+    }
     this.onEnd({ ...period, isOpen: false });
     this.#wasSteady = Math.min(this.#waitingSince, now) - period.start[1] > RESOLUTION_S;
     this.#start = null;
@@ -112,7 +119,8 @@ export class LeaderWatch {
     const isOpen = !this.#isOverdue(now);
     /** @type {Window} */
     const end = isOpen ? [Math.min(this.#waitingSince, now), now] : [this.#provenAt, this.#waitingSince];
-    return { leader: this.name, start: this.#start, end, isOpen, grace_s: isOpen ? 0 : this.#patience() };
+    const certainUntil = this.#lastRound < 0 ? end[0] : Math.min(this.#lastProofAt, end[0]);
+    return { leader: this.name, start: this.#start, end, isOpen, grace_s: isOpen ? 0 : this.#patience(), certainUntil };
   }
 
   get #isWaiting() {
@@ -150,7 +158,7 @@ export class LeaderWatch {
       this.#recoveredAt = this.#wasSteady ? now : -Infinity;
     }
     this.#resumedAt = Infinity;
-    this.#provenAt = now;
+    this.#provenAt = this.#lastProofAt = now;
     this.#waitingSince = this.#isWaiting ? now : Infinity;
   }
 
@@ -161,7 +169,11 @@ export class LeaderWatch {
   }
 
   #patience() {
-    return Math.max(RESOLUTION_S, SLOWDOWN * Math.max(median(this.#commitLatencies), median(this.#roundLatencies)));
+    return Math.max(RESOLUTION_S, SLOWDOWN * this.#usual());
+  }
+
+  #usual() {
+    return Math.max(median(this.#commitLatencies), median(this.#roundLatencies));
   }
 }
 

@@ -70,7 +70,7 @@ export class Leadership {
 
   /** Discard what ended before this time, except for the start of an outage that lasted beyond it. @param {number} time */
   forget(time) {
-    const since = Math.max(0, ...this.#ended.map(({ end }) => (end[0] < time ? end[0] : 0)));
+    const since = Math.max(0, ...this.#ended.map(({ end, certainUntil }) => (end[0] < time ? certainUntil : 0)));
     this.#ended = this.#ended.filter(({ end }) => end[0] >= since);
     this.#faultTimes = this.#faultTimes.filter((at) => at >= since);
     this.#repairTimes = this.#repairTimes.filter((at) => at >= since);
@@ -123,9 +123,9 @@ export class Leadership {
     if (!last) return null;
     const outages = [];
     for (const period of periods) {
-      if (period.start[1] > last.end[0])
+      if (period.start[1] > last.certainUntil)
         outages.push(this.#outage(last, causeTime(period.start, this.#repairTimes) ?? period.start, period.leader));
-      if (period.isOpen || period.end[0] >= last.end[0]) last = period;
+      if (period.isOpen || period.certainUntil >= last.certainUntil) last = period;
     }
     if (!last.isOpen) outages.push(this.#outage(last, [this.#now, this.#now], null));
     return outages;
@@ -133,9 +133,12 @@ export class Leadership {
 
   /** @param {WorkingPeriod} before @param {Window} end @param {string | null} next_leader @returns {Outage} */
   #outage(before, end, next_leader) {
-    const [earliest, latest] = before.end;
+    const earliest = before.end[0] <= end[1] ? before.end[0] : before.certainUntil;
+    const latest = before.end[1];
     const fault = causeTime([earliest, Math.min(latest + before.grace_s, end[1])], this.#faultTimes);
-    const start_s = middle(fault ?? [earliest, Math.min(latest, end[1])]);
+    const start = fault ?? [earliest, Math.min(latest, end[1])];
+    const untested = causeTime([before.certainUntil, earliest], this.#faultTimes);
+    const start_s = middle([(untested ?? start)[0], start[1]]);
     return { start_s, length_s: Math.max(0, middle(end) - start_s), old_leader: before.leader, next_leader };
   }
 }
