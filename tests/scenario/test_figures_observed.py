@@ -8,14 +8,31 @@ import pytest
 
 from raftsim.faults.catalog import FAULTS
 from tests.depth import scaled
-from tests.scenario.outside.cases import CLIENTS, IDLE, LEADER, PUTS, QUORUM, Case, all_cases, variants
+from tests.scenario.outside.cases import CLIENTS, FOLLOWER, IDLE, LEADER, PUTS, QUORUM, Case, all_cases, variants
 from tests.scenario.outside.comparison import Comparison, compare
 from tests.scenario.outside.connections import AGENT, LIVE, PROTOCOL
+from tests.scenario.outside.sequences import Sequence, Step, generate
 from tests.scenario.outside.trial import run_trial
 
 pytestmark = pytest.mark.integration
 
 LIVE_ATTEMPTS = 6
+QUIET = (False, False)
+KNOWN_SEQUENCES = {
+    "recurring stall": Sequence((Step(Case("stall", LEADER), 0.4, 0.3, writes=(True, False)),) * 4, IDLE),
+    "short pauses": Sequence((Step(Case("pause", LEADER), 0.15, 0.04),) * 4, IDLE),
+    "crash after isolation": Sequence(
+        (Step(Case("isolate", LEADER), 0.04, writes=QUIET), Step(Case("crash", LEADER), 0.3)), IDLE
+    ),
+    "transfer after isolation": Sequence(
+        (Step(Case("isolate", LEADER), 0.04, writes=QUIET), Step(Case("transfer", FOLLOWER), 0.3)), IDLE
+    ),
+    "stop after loss": Sequence((Step(Case("loss", LEADER, "severe"), 0.09), Step(Case("stop", LEADER), 0.3))),
+    "isolation with a slow clock": Sequence(
+        (Step(Case("clock", LEADER), 0.15, rate=0.01, writes=QUIET), Step(Case("isolate", LEADER), 1.3, writes=QUIET)),
+        IDLE,
+    ),
+}
 
 
 def runs_before_merge(case, tier):
@@ -52,6 +69,19 @@ def test_protocol_tier(case):
 @pytest.mark.parametrize("case", rows(AGENT))
 def test_agent_tier(case):
     check_simulated(case, AGENT, scaled(1))
+
+
+@pytest.mark.parametrize(
+    ("tier", "seed"), [(tier, seed) for tier, seeds in ((PROTOCOL, 8), (AGENT, 2)) for seed in range(scaled(seeds))]
+)
+def test_generated_sequence(tier, seed):
+    assert compare(run_trial(generate(seed), tier, seed)), "the figures are too imprecise"
+
+
+@pytest.mark.parametrize("name", KNOWN_SEQUENCES)
+@pytest.mark.parametrize("seed", [1, 3])
+def test_known_sequence(name, seed):
+    assert compare(run_trial(KNOWN_SEQUENCES[name], PROTOCOL, seed)), "the figures are too imprecise"
 
 
 @pytest.mark.live

@@ -10,12 +10,14 @@ from typing import NamedTuple
 from raftsim.raft.settings import Settings
 from raftsim.sim.clients import Load
 from tests.scenario.outside.cases import CLIENTS, IDLE, PUTS
-from tests.scenario.outside.trial import CLIENT_COUNT, FIRST_PUTS, PUT_PREFIXES
+from tests.scenario.outside.sequences import Sequence
+from tests.scenario.outside.trial import CLIENT_COUNT, FIRST_PUTS, PUT_PREFIXES, STATUS_INTERVAL_S
 
 PROMISED_PRECISION_S = 0.1
 ROUNDING_S = 1e-5  # JSON has microseconds.
 _UNUSUAL_SILENCES = 3  # The longest silence after these recurs too often to be an outage.
 _ENTRIES_PER_TERM = 3  # a no-op, a configuration, and the cluster's setup
+_ENTRIES_PER_CHANGE = 2  # a configuration, and its rollback or the end of joint consensus
 
 
 class Span(NamedTuple):
@@ -46,6 +48,11 @@ def longest_gap_s(times, span):
     return max((gap.length_s for gap in gaps if gap.overlap_s(span)), default=0.0)
 
 
+def _is_fault(act, fault):
+    is_target = fault["server"] in {None, *act.targets}
+    return fault["name"] == act.name and is_target and Span(act.start_s, act.end_s).contains(fault["at_s"])
+
+
 class Comparison:
     """`figures` is the `figures` object in the run's JSON."""
 
@@ -56,14 +63,20 @@ class Comparison:
         self._figures = figures
         self._outages = figures["outages"] or []
         acknowledged = [write.acknowledged_s for write in self._log.writes if write.acknowledged_s < trial.end_s]
+        self._is_sequence = isinstance(trial.case, Sequence)
+        self._acted = Span(trial.acts[0].start_s, trial.acts[0].end_s) if trial.acts else Span(trial.end_s, trial.end_s)
         self._silences = [Span(*pair) for pair in pairwise([*acknowledged, trial.end_s])]
-        lengths = sorted(silence.length_s for silence in self._silences if not self._outages_in(silence))
+        for quiet in trial.quiet_s:
+            self._silences = [part for silence in self._silences for part in self._outside(silence, Span(*quiet))]
+        # A sequence repeats its faults, so a silence that recurs after the first fault may well be an outage.
+        usual = [silence for silence in self._silences if not self._is_sequence or silence.end_s <= self._acted.start_s]
+        lengths = sorted(silence.length_s for silence in usual if not self._outages_in(silence))
         self._usual_silence_s = lengths[max(0, len(lengths) - 1 - _UNUSUAL_SILENCES)]
 
     def disagreements(self):
         checks = (
-            *(self._totals, self._false_outages, self._missed_outages, self._idle_outages, self._causes),
-            *(self._leaders, self._write_stall, self._elections, self._put_counts, self._client_counts),
+            *(self._totals, self._false_outages, self._missed_outages, self._idle_outages, self._stopped_leaders),
+            *(self._causes, self._leaders, self._write_stall, self._elections, self._put_counts, self._client_counts),
         )
         return [problem for check in checks for problem in check()]
 
@@ -73,8 +86,7 @@ class Comparison:
         The stated precision may exceed the promised one only for a long wait after writes that were already slow.
         Before the fault, the observer must be able to resolve a single election timeout.
         """
-        acted_s = self._trial.acted_s[0]
-        calm = [silence for silence in self._silences if silence.end_s <= acted_s]
+        calm = [silence for silence in self._silences if silence.end_s <= self._acted.start_s]
         calm_s = max((silence.length_s for silence in calm), default=inf)
         if PROMISED_PRECISION_S + 2 * calm_s >= Settings().election_timeout_min_s:
             return False
@@ -89,10 +101,23 @@ class Comparison:
             if wait.length_s >= excess_s
         )
 
+    def _outside(self, silence, quiet):
+        """Return the parts of a silence in which the observer was sending writes."""
+        if not silence.overlap_s(quiet):
+            return [silence]
+        attempts = [sent_s for _, sent_s in self._log.attempts]
+        before = Span(silence.start_s, max(sent_s for sent_s in attempts if sent_s <= quiet.start_s))
+        after = Span(min(sent_s for sent_s in attempts if sent_s >= quiet.end_s), silence.end_s)
+        return [part for part in (before, after) if part.length_s > 0]
+
     def _resolution_s(self, silence):
         """Return how much of a silence may be due to sampling and latency, at both of its ends."""
         log = self._log
-        sampling_s = longest_gap_s([sent_s for _, sent_s in log.attempts], silence)
+        # A sequence can remove most of the servers, and a write to one of those samples nothing.
+        removals = [act for act in self._trial.acts if act.name == "remove" and act.end_s < silence.start_s]
+        removed = {server for act in removals for server in act.targets if self._is_sequence}
+        removed -= {write.server for write in log.writes if write.acknowledged_s >= silence.start_s}
+        sampling_s = longest_gap_s([sent_s for server, sent_s in log.attempts if server not in removed], silence)
         last_batch = Span(silence.start_s - self._usual_silence_s, silence.start_s)
         before = [write for write in log.writes if last_batch.contains(write.acknowledged_s)]
         after = [write for write in log.writes if write.sent_s >= silence.end_s][:1]
@@ -103,7 +128,7 @@ class Comparison:
 
     def _longest_pause_s(self, span):
         """Return how long a busy machine may have stopped a healthy server, which then can't report its status."""
-        targets, acted_s = self._trial.targets, self._trial.acted_s[0]
+        targets, acted_s = {server for act in self._trial.acts for server in act.targets}, self._acted.start_s
         healthy = [seen for seen in self._log.sightings if seen.server not in targets or seen.received_s < acted_s]
         return max((Span(seen.sent_s, seen.received_s).overlap_s(span) for seen in healthy), default=0.0)
 
@@ -129,14 +154,29 @@ class Comparison:
                     yield f"false outage: {span}, during which {write} succeeded"
                     break
 
+    def _reported(self, span):
+        """Return how much of a span is reported as an outage, and the precision of that figure."""
+        outages = self._outages_in(span)
+        precision_s = sum(outage["precision_s"] for outage in outages)
+        # The overall precision covers the waits that don't count, which adjoin an outage only in a slow cluster.
+        if not outages or self._figures["precision_s"] > PROMISED_PRECISION_S:
+            precision_s += self._figures["precision_s"]
+        elif self._resumes_into_fault(outages[-1]):
+            precision_s += min(PROMISED_PRECISION_S, max(0.0, span.end_s - span_of(outages[-1]).end_s))
+        return sum(span_of(outage).overlap_s(span) for outage in outages), precision_s
+
+    def _resumes_into_fault(self, outage):
+        """Return whether an outage was a pause during which another fault started.
+
+        The leader then commits with queued acknowledgments. That fault can hide the commit from every client, and cause
+        a separate wait that is too short to count.
+        """
+        names = {act.name for act in self._trial.acts if span_of(outage).contains(act.start_s)}
+        return outage["old_leader"] == outage["next_leader"] and names > {"pause"}
+
     def _missed_outages(self):
         for silence in self._silences:
-            outages = self._outages_in(silence)
-            reported_s = sum(span_of(outage).overlap_s(silence) for outage in outages)
-            precision_s = sum(outage["precision_s"] for outage in outages)
-            # The overall precision covers the waits that don't count, which adjoin an outage only in a slow cluster.
-            if not outages or self._figures["precision_s"] > PROMISED_PRECISION_S:
-                precision_s += self._figures["precision_s"]
+            reported_s, precision_s = self._reported(silence)
             excess_s = silence.length_s - reported_s - precision_s
             if excess_s > 0 and excess_s > (resolution_s := self._resolution_s(silence)):
                 yield (
@@ -147,9 +187,9 @@ class Comparison:
     def _idle_outages(self):
         """Without writes, bound an outage by the time of the fault, and by when the next leader became ready."""
         trial, sightings = self._trial, self._log.sightings
-        if trial.case.load != IDLE:
+        if trial.case.load != IDLE or self._is_sequence:
             return
-        acted = Span(*trial.acted_s)
+        acted = self._acted
         term = max(seen.term for seen in sightings if seen.received_s <= acted.start_s)
         successor = next((seen for seen in sightings if seen.ready and seen.term > term), None)
         has_recovered = self._log.writes[-1].sent_s > acted.end_s
@@ -174,19 +214,37 @@ class Comparison:
         ):
             yield f"missed outage: none starts within {start} and ends within {end}"
 
+    def _stopped_leaders(self):
+        """Even without writes, nothing commits from a decisive fault on the leader until a repair or a new term."""
+        trial, sightings = self._trial, self._log.sightings
+        for act in trial.acts:
+            earlier = [seen for seen in sightings if seen.received_s <= act.start_s]
+            term = max(seen.term for seen in earlier)
+            leaders = {seen.server for seen in earlier if seen.ready and seen.term == term}
+            if not (act.decisive and leaders & set(act.targets) and trial.case.load == IDLE):
+                continue
+            polling_s = len(self._servers) * STATUS_INTERVAL_S
+            ends_s = [seen.sent_s - polling_s for seen in sightings if seen.term > term]
+            end_s = min(ends_s + [at_s for at_s in trial.repairs_s if at_s >= act.end_s])
+            # A busy leader can still commit with the acknowledgments that it had received before the fault.
+            backlog_s = [write.acknowledged_s for write in self._log.writes if write.sent_s <= act.end_s]
+            span = Span(max([act.end_s, *(at_s for at_s in backlog_s if at_s < end_s)]), end_s)
+            reported_s, precision_s = self._reported(span)
+            if span.length_s > reported_s + precision_s + ROUNDING_S:
+                yield f"missed outage: {act.name} stopped the leader for {span}, but {reported_s:.3f} s is reported"
+
     def _causes(self):
-        trial = self._trial
-        acted = Span(*trial.acted_s)
+        acts, acted = [act for act in self._trial.acts if act.targets], self._acted
         for outage in self._outages:
             span, fault = span_of(outage), outage["fault"]
             if fault is None:  # On a busy machine, an unrelated outage can start just before the fault.
-                is_right = not trial.targets or span.start_s < acted.start_s - self._longest_write_s(acted.start_s)
+                is_right = not acts or span.start_s < acted.start_s - self._longest_write_s(acted.start_s)
             else:
+                latest_s = span.start_s - outage["precision_s"] - ROUNDING_S
                 is_right = (
-                    fault["name"] == trial.case.action
-                    and fault["server"] in {None, *trial.targets}
-                    and acted.contains(fault["at_s"])
+                    any(_is_fault(act, fault) for act in acts)
                     and fault["at_s"] <= span.end_s + outage["precision_s"] + ROUNDING_S
+                    and not any(fault["at_s"] + ROUNDING_S < act.start_s < latest_s for act in acts)
                 )
             if not is_right:
                 yield f"wrong fault: the outage of {span} is attributed to {fault}"
@@ -274,6 +332,8 @@ class Comparison:
         most = max(write.index for write in log.writes) - len(log.writes)
         terms = max(seen.term for seen in log.sightings)
         fewest = most - (len(log.attempts) - len(log.writes)) - _ENTRIES_PER_TERM * terms
+        if self._is_sequence:
+            fewest -= _ENTRIES_PER_CHANGE * sum(act.name in {"change", "remove"} for act in self._trial.acts)
         # Each client's last write may come after the observer's.
         if not (
             fewest <= operations and operations - self._unknown_operations() <= acknowledged <= most + CLIENT_COUNT
