@@ -10,6 +10,7 @@ from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.raft.messages import (
     Append,
+    Message,
     Vote,
 )
 from raftsim.raft.settings import Settings
@@ -314,7 +315,7 @@ def test_only_fifo_network_preserves_order(fifo: bool) -> None:
         if event.kind == SEND:
             sent.setdefault((message.src, message.dst), []).append(id(message))
             kept.append(message)
-        elif event.kind == DELIVER:
+        elif event.kind == DELIVER and isinstance(message, Message):  # A probe has no send event.
             queue = sent[message.src, message.dst]
             overtaken.append(queue.index(id(message)) > 0)
             queue.remove(id(message))

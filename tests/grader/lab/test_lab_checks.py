@@ -135,5 +135,6 @@ def test_failed_check_is_recorded_as_a_trace(tmp_path) -> None:
     model, _ = read_trace(trace, recorded.ending.violation, decode_command)
     assert model.traffic.sent == {"CustomMessage": 1}
     assert model.traffic.entries is model.traffic.syncs is model.traffic.committed is None
-    assert str(statistics(model, None)).count("not recorded") == 3
+    tiles = str(statistics(model.figures, model))
+    assert (tiles.count("not recorded"), tiles.count("not measured")) == (2, 2)
     assert {span.server for span in model.faults} >= {"n2"}

@@ -255,7 +255,14 @@ class Comparison:
         )
 
     def _leaders(self):
-        """Until the next outage, only the server that ended an outage can be ready in the latest term."""
+        """Until the next outage, only the server that ended an outage can be ready in the latest term.
+
+        An overloaded leader can be replaced between two of its commits, so that there's no gap to report. The run's
+        precision must then admit a wait that's long enough for the followers to time out.
+        """
+        settings = Settings()
+        if self._figures["precision_s"] >= settings.election_timeout_min_s - settings.heartbeat_interval_s:
+            return
         for outage, following in zip(self._outages, [*self._outages[1:], None], strict=False):
             until_s = following["start_s"] - following["precision_s"] if following else self._trial.end_s
             since_s = span_of(outage).end_s + outage["precision_s"]
