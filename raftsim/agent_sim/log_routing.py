@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from typing import Final, Protocol
@@ -18,20 +19,27 @@ class LoggingProcess(Protocol):
     def report_error(self, error: BaseException) -> None: ...
 
 
+class _Running(threading.local):
+    """This is per thread, so that the log of a live server in another thread can't change a run's digest."""
+
+    process: LoggingProcess | None = None
+
+
 class LogRouter(logging.Handler):
-    """Passes each record to the logger of `process`. An error with a traceback is also reported as a bug."""
+    """Passes each record to the running process. An error with a traceback is also reported as a bug."""
 
     def __init__(self) -> None:
         super().__init__()
-        self.process: LoggingProcess | None = None
+        self.running = _Running()
 
     def emit(self, record: logging.LogRecord) -> None:
-        if self.process is None:
+        process = self.running.process
+        if process is None:
             return
-        if self.process.logger.handlers:
-            self.process.logger.handle(record)
+        if process.logger.handlers:
+            process.logger.handle(record)
         if record.levelno >= logging.ERROR and record.exc_info and record.exc_info[1] is not None:
-            self.process.report_error(record.exc_info[1])
+            process.report_error(record.exc_info[1])
 
     @contextmanager
     def installed(self) -> Iterator[None]:

@@ -99,7 +99,7 @@ class Process:
         """Call `function` with this process's clock, entropy, sockets, and logger."""
         was_alive = self.is_alive
         previous_run = switch_to(self._run)
-        previous_process, self._logs.process = self._logs.process, self
+        previous_process, self._logs.running.process = self._logs.running.process, self
         self._is_running = True
         was_simulated = set_simulated(yes=True)
         try:
@@ -107,7 +107,7 @@ class Process:
         finally:
             set_simulated(yes=was_simulated)
             self._is_running = False
-            self._logs.process = previous_process
+            self._logs.running.process = previous_process
             switch_to(previous_run)
             if was_alive and not self.is_alive:
                 self._release()
