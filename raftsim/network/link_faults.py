@@ -3,6 +3,9 @@
 The sender drops, duplicates, and delays messages, using the same models as the simulated network
 (`raftsim.server.faults.link_model`). The receiver applies cuts, clogs, and holds. TCP connections stay open throughout,
 so to the protocol a cut looks like a partition in which messages simply don't arrive.
+
+A roster is only sent once on each connection, because TCP either retransmits it or breaks the connection. So the last
+roster that a cut dropped goes ahead of the link's next message after the cut.
 """
 
 from __future__ import annotations
@@ -21,7 +24,7 @@ from raftsim.raft.messages import Message
 from raftsim.server.faults import link_model
 from raftsim.server.faults.link_model import Link, LinkModel, LossReason, NetworkModel
 from raftsim.server.faults.message_match import Match
-from raftsim.server.peer_messages import PeerMessage
+from raftsim.server.peer_messages import MemberInfo, PeerMessage
 from raftsim.server.ports import Observer
 from raftsim.trace.events import DROP, DUPLICATE
 
@@ -73,6 +76,7 @@ class LinkFaults:
         self.effect_count: Counter[tuple[Link, str]] = Counter()
         self.observer: Observer | None = None
         self._link_model = LinkModel(Random())
+        self._cut_rosters: dict[tuple[Link, str], tuple[MemberInfo, Action]] = {}  # by link and peer
 
     def block(self, peer_ids: Iterable[str]) -> None:
         """Block exactly these peers. An empty list unblocks all peers."""
@@ -80,7 +84,7 @@ class LinkFaults:
 
     def send(self, message: PeerMessage, transmit: Callable[[PeerMessage], bool]) -> bool:
         """Call `transmit` for each copy of `message` when it's due. Return False only if it definitely wasn't sent."""
-        if self._is_cut(message, message.dst):
+        if not self._passes(message, message.dst, transmit):
             return True  # a sender can't detect a partition
         model = self.models.get(message.dst)
         if model is None:
@@ -112,7 +116,7 @@ class LinkFaults:
         if until > time.monotonic():
             self.effect_count[link, link_model.CLOG] += 1
             self._later(until, lambda message: self.arrive(message, deliver), message)
-        elif not self._is_cut(message, message.src):
+        elif self._passes(message, message.src, deliver):
             deliver(message)
 
     def silences(self, peer: str) -> bool:
@@ -129,12 +133,20 @@ class LinkFaults:
             else:
                 _run_action(deliver, message)
 
-    def _is_cut(self, message: PeerMessage, peer: str) -> bool:
+    def _passes(self, message: PeerMessage, peer: str, action: Action) -> bool:
+        """Return whether the message's link works. If it does, first call `action` with a roster that a cut dropped."""
+        link = (message.src, message.dst)
         blocked = peer in self.blocked
-        if not blocked and (message.src, message.dst) not in self.cuts:
+        if blocked or link in self.cuts:
+            self.dropped += 1
+            self._lose(message, link_model.BLOCKED if blocked else link_model.CUT)
+            if isinstance(message, MemberInfo):
+                self._cut_rosters[link, peer] = message, action
             return False
-        self.dropped += 1
-        self._lose(message, link_model.BLOCKED if blocked else link_model.CUT)
+        if self._cut_rosters and (link, peer) in self._cut_rosters:
+            roster, dropped_action = self._cut_rosters.pop((link, peer))
+            if dropped_action == action:  # A simulated host keeps its faults when its process restarts.
+                action(roster)
         return True
 
     def _lose(self, message: PeerMessage, reason: LossReason) -> None:

@@ -92,6 +92,11 @@ def test_tiers_agree_where_they_once_differed(fault, delay_s, name, via, fact):
     assert fact in observe(case, PROTOCOL, 0)
 
 
+def test_leave_during_a_cut_takes_effect_after_the_heal():
+    cuts = CutLinks(frozenset({("n1", "n2"), ("n1", "n3"), ("n2", "n3"), ("n3", "n1")}))
+    assert not mismatch(Case(3, cuts, NOTICE_S, BY_NAME["leave (n2)"], "n3"))
+
+
 def test_every_membership_request_is_compared():
     others = {requests.Command, requests.Query, requests.SetCompaction, requests.RestoreStep, requests.RenewLock}
     kinds = {kind for kind in get_args(requests.Request) if kind not in others and not kind.__name__.startswith("Read")}

@@ -13,6 +13,7 @@ from raftsim.network.faults import Faults
 from raftsim.network.link_faults import Hold
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.faults.message_match import Match
+from raftsim.server.peer_messages import Known, MemberInfo, PeerInfo
 from raftsim.server.requests import OK, Outcome, RelayReply
 from tests.network.helpers import vote
 from tests.network.test_clock import use_virtual_time
@@ -61,6 +62,23 @@ async def test_clogged_link_delivers_at_its_deadline(monkeypatch: pytest.MonkeyP
     await asyncio.sleep(2000)
     assert delivered == [2500]
     assert faults.report()["links"] == [["n1", "n2", "clog", 1]]
+
+
+@pytest.mark.parametrize("side", ["send", "arrive"])
+@pytest.mark.parametrize("restarts", [False, True])
+async def test_last_roster_that_a_cut_dropped_follows_the_heal(side, restarts) -> None:
+    faults, passed = Faults(), Mock()
+    handle = getattr(faults.links, side)
+    old, new = (MemberInfo("n1", "n2", (Known(PeerInfo("n3", "n3", "n3:1", 3), mark),)) for mark in ("", "leaving"))
+    faults.change({"links": {"cuts": [["n1", "n2"]]}})
+    for message in (old, new, VOTE):
+        handle(message, passed)
+    passed.assert_not_called()
+    faults.change({"links": {"cuts": []}})
+    passed = Mock() if restarts else passed
+    for _ in range(2):
+        handle(VOTE, passed)
+    assert [call.args[0] for call in passed.call_args_list] == ([VOTE, VOTE] if restarts else [new, VOTE, VOTE])
 
 
 async def test_only_blocked_peers_and_sources_of_cuts_are_silenced() -> None:
