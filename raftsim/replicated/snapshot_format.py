@@ -4,7 +4,10 @@ A snapshot is `_MAGIC`, followed by records that are each a length and a Message
 class's `state_version`. The rest describe the instance as a value:
 
     value = [WHOLE, data]  |  [MAP or LIST] part* [END]
-    part  = [ITEMS, a batch of small items]  |  [CHILD, key] value
+    part  = [ITEMS, a batch of small items]  |  [CHILD, key] value  |  [DEFAULT, field] value
+
+A class that lacks a field skips it if it has its default, so that a server can be rolled back. DEFAULT marks such a
+field of a dataclass that's split into parts. `field_defaults.py` covers the dataclasses within a record.
 
 Every record is validated as it's written, so the log is never truncated for a snapshot that can't be restored.
 """
@@ -12,7 +15,8 @@ Every record is validated as it's written, so the log is never truncated for a s
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import MISSING, dataclass, fields, is_dataclass
 from functools import lru_cache
 from heapq import merge
@@ -23,6 +27,7 @@ from typing import Any, Final, SupportsBytes, Union, get_args, get_origin
 
 from raftsim.machine.base import Slices
 from raftsim.machine.value_count import check_value_count
+from raftsim.replicated.field_defaults import defaults_of, drop_new_defaults, with_defaults
 from raftsim.replicated.values import (
     builtin_equivalent,
     codec_of,
@@ -39,6 +44,7 @@ MAX_SPLIT_DEPTH: Final = 150  # Restoring must not overflow the stack, which is 
 
 _MAGIC: Final = b"replicated 1\n"
 _WHOLE, _MAP, _LIST, _ITEMS, _CHILD, _END = range(6)
+_DEFAULT: Final = float(_CHILD)  # raftsim 0.5.0 rejects new tags, but reads this one as CHILD.
 _LENGTH_BYTES: Final = 4
 _BATCH_ITEMS: Final = 64
 _SORTED_ITEMS: Final = 1024
@@ -82,7 +88,8 @@ class _Draft:
 
     def __bytes__(self) -> bytes:
         try:
-            return _record(self.tag, codec_of(self.hint).normalize(unpack(self.data), exactly=True))
+            plain = codec_of(self.hint).normalize(unpack(self.data), exactly=True)
+            return _framed(with_defaults(pack((self.tag, plain)), self.hint))
         except (TypeError, ValueError) as error:
             raise ValueError(f"{self.path}: {error}") from error
 
@@ -129,10 +136,35 @@ def _write(value: Any, hint: Any, path: str, parents: tuple[int, ...]) -> _Recor
 
 def _write_fields(value: Any, path: str, parents: tuple[int, ...]) -> _Records:
     yield _record(_MAP)
+    defaults = _default_records(value.__class__, is_state=not parents)
     for name, hint in _field_hints(value.__class__).items():
-        yield _record(_CHILD, name)
-        yield from _write(getattr(value, name), hint, f"{path}.{name}", parents)
+        records = _write(getattr(value, name), hint, f"{path}.{name}", parents)
+        first_records, is_default = yield from _compare(records, defaults.get(name, ()))
+        yield _record(_DEFAULT if is_default else _CHILD, name)
+        yield from chain(first_records, records)
     yield _record(_END)
+
+
+def _compare(records: _Records, default: Sequence[bytes]) -> Generator[bytes, None, tuple[list[bytes | _Draft], bool]]:
+    """Read a value's records for as long as they match its default's. Return them, and whether all of them did."""
+    read: list[bytes | _Draft] = []
+    for expected, record in zip(default, records, strict=False):
+        if read:
+            yield b""  # A large default takes several slices.
+        could_match = len(record) <= len(expected) + _SLICE_BYTES  # Converting a large record would block the server.
+        read.append(bytes(record) if could_match else record)
+        if read[-1] != expected:
+            return read, False
+    return read, bool(default)
+
+
+@lru_cache(maxsize=1024)
+def _default_records(cls: Any, *, is_state: bool) -> dict[str, list[bytes]]:
+    records = {}
+    for name, default in defaults_of(cls, is_state=is_state).items():
+        with suppress(ValueError):  # `__post_init__` may replace a default that doesn't match its hint.
+            records[name] = list(map(bytes, _write(default, _field_hints(cls)[name], name, ())))
+    return records
 
 
 def _write_batch(batch: list[Any], layout: _Layout, path: str, parents: tuple[int, ...]) -> _Records:
@@ -198,8 +230,11 @@ def _draft(tag: int, value: object, hint: Any, path: str) -> _Draft:
 
 
 def _record(*items: object) -> bytes:
-    data = _within_limit(pack(items))
-    return len(data).to_bytes(_LENGTH_BYTES) + data
+    return _framed(pack(items))
+
+
+def _framed(record: bytes) -> bytes:
+    return len(record).to_bytes(_LENGTH_BYTES) + _within_limit(record)
 
 
 def _within_limit(record: bytes) -> bytes:
@@ -215,6 +250,7 @@ class SnapshotReader:
         self._parts = iter(parts)
         self._buffer = bytearray()
         self._bytes_in_slice = 0
+        self._record = b""  # the latest one
         if not self._fill(len(_MAGIC)) or self._take(len(_MAGIC)) != _MAGIC:
             raise ValueError("the snapshot isn't from a Replicated class")
         match self._next():
@@ -233,7 +269,7 @@ class SnapshotReader:
     def _value(self, hint: Any, path: str) -> Slices[Any]:
         match self._next():
             case [tag, plain] if tag == _WHOLE:
-                return _typed(plain, hint, path)
+                return self._typed_record(plain, hint, path)
             case [tag] if tag in (_MAP, _LIST):
                 stored = dict if tag == _MAP else list
             case _:
@@ -248,28 +284,43 @@ class SnapshotReader:
         items: Any = {} if layout.key is not None else set() if layout.kind in (set, frozenset) else []
         add = items.extend if isinstance(items, list) else items.update
         field_hints = layout.field_hints
+        skipped = None
         while (record := self._next()) != [_END]:
             match record:
                 case [tag, plain] if tag == _ITEMS and field_hints is None:
-                    add(_typed(plain, layout.batch, path))
+                    add(self._typed_record(plain, layout.batch, path))
                 case [tag, key] if tag == _CHILD and field_hints is None:
                     item = yield from self._value(layout.item, f"{path}[...]")
                     add([item] if layout.key is None else {_hashable(_typed(key, layout.key, path)): item})
                 case [tag, str(name)] if tag == _CHILD and field_hints is not None:
-                    if name not in field_hints:
-                        raise ValueError(f"{path}: unknown field {name[:100]!r}")
-                    items[name] = yield from self._value(field_hints[name], f"{path}.{name}")
+                    if name in field_hints:
+                        items[name] = yield from self._value(field_hints[name], f"{path}.{name}")
+                    elif type(tag) is type(_DEFAULT):
+                        skipped = skipped or name
+                        yield from self._value(Any, f"{path}.{name}")
+                    else:
+                        raise _unknown_field(path, name)
                 case _:
                     raise ValueError(f"{path}: malformed record")
             if self._bytes_in_slice >= _SLICE_BYTES:
                 self._bytes_in_slice = 0
                 yield
+        if field_hints and skipped is not None and not items:  # This is an unrelated class, not another version.
+            raise _unknown_field(path, skipped)
         if field_hints is not None:
             return _instance(layout.kind, items)
         return items if type(items) is layout.kind else layout.kind(items)
 
+    def _typed_record(self, plain: object, hint: Any, path: str) -> Any:
+        with suppress(ValueError):
+            return _typed(plain, hint, path)
+        with suppress(ValueError):
+            drop_new_defaults(plain, hint, self._record)
+        return _typed(plain, hint, path)
+
     def _next(self) -> Any:
-        return unpack(_within_limit(self._take(int.from_bytes(self._take(_LENGTH_BYTES)))))
+        self._record = _within_limit(self._take(int.from_bytes(self._take(_LENGTH_BYTES))))
+        return unpack(self._record)
 
     def _take(self, size: int) -> bytes:
         if not self._fill(size):
@@ -290,6 +341,10 @@ def _typed(plain: object, hint: Any, path: str) -> Any:
         return codec_of(hint).from_plain_exactly(plain)
     except ValueError as error:
         raise ValueError(f"{path}: {error}") from error
+
+
+def _unknown_field(path: str, name: str) -> ValueError:
+    return ValueError(f"{path}: unknown field {name[:100]!r}")
 
 
 def _hashable(key: object) -> object:

@@ -190,9 +190,9 @@ def test_versions():
     assert restored(WithFee(), old) == WithFee({"a": 1}, 3)
     assert restored(InCents(), saved(restored(InCents(), old))) == InCents({"a": 100})
     for older, newer, message in [
-        (Bank(), WithFee(), "unknown field 'fee'"),
+        (Bank(), WithFee(fee=4), "unknown field 'fee'"),
         (Bank(), InCents(), "state_version 2"),
-        (box(Tree, None), box(NamedTree, NamedTree()), "unknown field 'name'"),
+        (box(Tree, None), box(NamedTree, NamedTree(name="oak")), "unknown field 'name'"),
     ]:
         with pytest.raises(ValueError, match=message):
             restored(older, saved(newer))
