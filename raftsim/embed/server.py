@@ -14,6 +14,7 @@ from raftsim.client.errors import Refused, Unknown
 from raftsim.embed.arguments import parse_address
 from raftsim.embed.leadership import Leadership
 from raftsim.embed.local_channel import LocalChannel
+from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.raft.roles import VOTER
 from raftsim.replicated.calls import Call, P, R, RemoteMethod
 from raftsim.server import requests
@@ -23,6 +24,7 @@ from raftsim.server.requests import (
     ChangeMembership,
     Join,
     Outcome,
+    Query,
     ReadMembership,
     RemovePeer,
     Request,
@@ -169,6 +171,26 @@ class EmbeddedServer:
         """
         parse_address("address", address)
         await self._request(RemovePeer(address=address))
+
+    async def snapshot(self) -> int:
+        """Save a snapshot on this server, and return its log index once it's durable.
+
+        The snapshot covers every command that was acknowledged before this call, so this server never runs those
+        commands again. Other servers aren't affected. Raises Refused if there's no leader or the snapshot fails.
+        """
+        await self._request(Query((AUTOPILOT.name,)))  # A linearizable read waits for this server to catch up.
+        outcomes: asyncio.Queue[Outcome] = asyncio.Queue()
+        self._agent.request_snapshot(outcomes.put_nowait)
+        try:
+            async with asyncio.timeout(self._channel.settings.timeout_s):
+                outcome = await outcomes.get()
+        except TimeoutError:
+            raise Unknown("the snapshot isn't durable yet") from None
+        if outcome.kind == UNKNOWN:
+            raise Unknown(outcome.reason)
+        if outcome.kind != OK:
+            raise Refused(outcome.reason, outcome.detail)
+        return int(outcome.value)
 
     async def _request(self, request: Request) -> Outcome:
         """Return a request's successful outcome. Sessions don't cover these requests, so only refusals are retried."""

@@ -204,6 +204,11 @@ class Node:
         """
         self.router.clients_gone(callbacks)
 
+    def request_snapshot(self, done: Callable[[Outcome], None]) -> None:
+        """Take a snapshot of every applied entry, and call `done` with its index once it's durable."""
+        self.compaction.request(self.applied_index, done)
+        self.clock.schedule_turn()
+
     def peer_seen(self, info: PeerInfo) -> None:
         """Record that a link to this peer has opened."""
         self.failure_detector.link_opened(info, self.clock.now())
@@ -250,6 +255,7 @@ class Node:
             self._observe(KINDS[type(event)], event)
         self.snapshot_restore.stop()
         self.restore_buffer.forget()
+        self.compaction.stop()
         self.router.stop()
 
     # Turns

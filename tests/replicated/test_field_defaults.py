@@ -145,9 +145,9 @@ def test_upgrade_state_receives_the_fields_that_have_their_defaults(place):
 
         @classmethod
         def upgrade_state(cls, version, fields):
-            received.append(fields)
+            received.append((version, fields))
             return {"value": 1}
 
     restored(Next(0), saved(stored))
     expected = {"value": {"number": 1, "parts": [], "added": ""}} if place == "field" else {"value": 7, "added": ""}
-    assert received == [expected]
+    assert received == [(1, expected)]

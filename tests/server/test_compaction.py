@@ -10,7 +10,7 @@ from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
 from raftsim.raft.roles import LEARNER
-from raftsim.server.requests import OK, REFUSED, Command, RemovePeer, SetCompaction
+from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, RemovePeer, SetCompaction
 from tests.server.harness import Station, acknowledge, begin_change, do, follower_of_b, leader_of_three, state_of
 
 THREE = of("a", "b", "c")
@@ -197,3 +197,19 @@ def test_follower_takes_snapshots() -> None:
     station.sync()
     assert station.save() == SnapshotMeta(3, 1, THREE, 1)
     assert station.disk.snapshots[-1][1] == b"x|y"
+
+
+def test_requested_snapshot_covers_every_applied_entry() -> None:
+    station = leader_of_three(snapshot_threshold_entries=4)
+    do(station, b"1", b"2")
+    do(station, b"3")  # The snapshot in progress doesn't have this entry.
+    outcomes: list[Outcome] = []
+    station.node.request_snapshot(outcomes.append)
+    assert (station.save().index, outcomes) == (4, [])
+    assert (station.save().index, outcomes) == (5, [Outcome(OK, 5)])
+    station.node.request_snapshot(outcomes.append)
+    assert (station.saving, outcomes) == ([], [Outcome(OK, 5)] * 2)
+    do(station, b"4")
+    station.node.request_snapshot(outcomes.append)
+    station.node.stop()
+    assert outcomes[-1].kind == UNKNOWN
