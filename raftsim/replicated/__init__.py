@@ -1,20 +1,24 @@
 """Write a state machine as a dataclass with typed methods.
 
-`declaration.py` and `calls.py` are the public interface. Only the other modules import msgspec, and they're loaded
-when a class is first used.
+`declaration.py`, `bounds.py`, and `calls.py` are the public interface. Only the other modules import msgspec, and
+they're loaded when a class is first used.
 
 - `adapter.py` implements the `Machine` protocol, for a class that `schema.py` has checked.
 - `methods.py` encodes calls and results, and `rejections.py` encodes declared exceptions.
+- `shapes.py` describes each type hint, with `hints.py` and the ranges in `scalars.py`. The server's checks and the
+  tests' arguments both come from that description.
 - `values.py` converts between typed values and plain data.
+- `arguments.py` decodes and checks arguments, and `json_cursor.py` splits large ones.
 - `snapshot_format.py` splits a state into records, and `capture.py` copies them before the state changes.
-- `examples.py` derives arguments from type hints.
+- `examples.py` derives arguments from the values in `choices.py`, and `extremes.py` explains the extreme ones.
 
 A server only knows the `Machine` protocol. `machine/plain_class.py` lets other code apply the adapter without importing
 it, or msgspec. The adapter can't copy a mutable state quickly, so it does that in slices while `prepare_to_apply` holds
 back the next command. In simulation, `sim/reference_machine.py` compares each server with a copy that never restarts.
 """
 
+from raftsim.replicated.bounds import Between
 from raftsim.replicated.calls import Call
 from raftsim.replicated.declaration import Replicated, command, query
 
-__all__ = ["Call", "Replicated", "command", "query"]
+__all__ = ["Between", "Call", "Replicated", "command", "query"]

@@ -7,32 +7,22 @@ traces and scenario files. A response is a status byte, followed by the packed r
 from __future__ import annotations
 
 import inspect
+import json
 from collections.abc import Callable, Mapping, Sequence
-from copy import deepcopy
-from decimal import Decimal
-from functools import lru_cache, partial
+from functools import lru_cache
 from math import isfinite
 from typing import Any, Final
 
 import msgspec
 
-from raftsim.base.input.nesting import check_json
 from raftsim.machine.base import InvalidRequest
 from raftsim.machine.results import Unsendable
 from raftsim.machine.user_errors import USER_ERRORS, code_location, describe_error
+from raftsim.replicated.arguments import ArgumentDecoder
+from raftsim.replicated.hints import hints_of
 from raftsim.replicated.markers import marker_of
 from raftsim.replicated.rejections import pack_rejection, show_rejection, unpack_rejection
-from raftsim.replicated.values import (
-    Codec,
-    codec_of,
-    decode_json_collection,
-    hints_of,
-    pack,
-    require_all_keys,
-    scalars_in,
-    to_plain,
-    unpack,
-)
+from raftsim.replicated.values import Codec, codec_of, pack, scalars_in, to_plain, unpack
 
 MAX_RESULT_BYTES: Final = 31 << 20  # A result must fit in a frame, and in a snapshot of its session.
 QUERY: Final = "call"  # the first item of a query, which keeps method names apart from the reserved queries
@@ -60,11 +50,8 @@ class Method:
         self._signature = inspect.Signature(parameters)
         self.parameters = {parameter.name: self._codec(parameter.name) for parameter in parameters}
         self._result = self._codec("return")
-        self._has_records = any(codec.has_records for codec in self.parameters.values())
-        self._has_decimals = any(codec.has_decimals for codec in self.parameters.values())
-        fields = [(each.name, self.parameters[each.name].hint, _field(each)) for each in parameters]
-        arguments = msgspec.defstruct(self.name, fields, kw_only=True, forbid_unknown_fields=True)
-        self._decoder = msgspec.json.Decoder(arguments, dec_hook=decode_json_collection)
+        shapes = {name: codec.shape for name, codec in self.parameters.items()}
+        self.decoder = ArgumentDecoder(self.name, parameters, shapes)
 
     def _codec(self, name: str) -> Codec:
         hints = hints_of(self.function)
@@ -85,10 +72,8 @@ class Method:
                 bound = self._signature.bind(*args, **kwargs)
                 bound.apply_defaults()
                 args = list(bound.arguments.values())
-            plain = dict(zip(self.parameters, map(to_plain, args), strict=True))
-            for name, value in plain.items():
-                if type(value) not in (str, int):
-                    _require_json(name, value, self.parameters[name])
+            given = zip(self.parameters.items(), args, strict=True)
+            plain = {name: _plain_argument(name, value, codec) for (name, codec), value in given}
             arguments = msgspec.json.encode(plain)
         except (TypeError, ValueError, RecursionError) as error:
             raise TypeError(f"{self.function.__qualname__}(): {error}") from None
@@ -112,22 +97,11 @@ class Method:
 
     def decode_arguments(self, data: bytes) -> dict[str, Any]:
         """Return new objects for the arguments. Raises InvalidRequest."""
-        data = data or b"{}"
-        try:
-            check_json(data)
-            arguments = msgspec.structs.asdict(self._decoder.decode(data))
-            if self._has_decimals:
-                _require_finite_decimals(arguments)
-            if self._has_records:
-                kept = msgspec.json.encode(to_plain(arguments))
-                require_all_keys(msgspec.json.decode(data), msgspec.json.decode(kept))
-        except (msgspec.DecodeError, ValueError) as error:
-            raise InvalidRequest(f"invalid arguments for {self.name}: {error!s:.200}") from None
-        return arguments
+        return self.decoder.decode(data, is_committed=False)
 
     def run(self, state: object, data: bytes) -> bytes | Unsendable:
         """Call the method with encoded arguments, and return the response."""
-        arguments = self.decode_arguments(data)
+        arguments = self.decoder.decode(data, is_committed=self.is_command)
         try:
             result = self.function(state, **arguments)
         except self._raises as error:
@@ -158,23 +132,17 @@ def show_response(response: object) -> str:
     return show_rejection(response[1:]) if is_rejection(response) else repr(unpack(response[1:]))
 
 
-def _field(parameter: inspect.Parameter) -> Any:
-    if parameter.default is parameter.empty:
-        return msgspec.field()
-    return msgspec.field(default_factory=partial(deepcopy, parameter.default))
-
-
-def _require_json(name: str, plain: object, codec: Codec) -> None:
-    """Reject the values that JSON would silently turn into null or into Base64 text."""
-    for value in scalars_in(plain):
-        if isinstance(value, float) and not isfinite(value):
-            raise ValueError(f"{name} can't contain {value}")
-        if isinstance(value, bytes) and not codec.has_bytes:
-            raise ValueError(f"{name} can't contain bytes, because its type hint doesn't")
-
-
-def _require_finite_decimals(arguments: dict[str, Any]) -> None:
-    """Reject NaN and infinity, which would make a command's comparisons or arithmetic raise."""
-    for value in scalars_in(arguments):
-        if isinstance(value, Decimal) and not value.is_finite():
-            raise ValueError(f"an argument can't be {value}")
+def _plain_argument(name: str, value: object, codec: Codec) -> Any:
+    """Return an argument as plain data. Reject the values that JSON would silently turn into null or Base64 text."""
+    if type(value) in (str, int):
+        return value
+    plain = to_plain(value)
+    try:  # This only visits the values, but much faster than Python code could.
+        json.dumps(plain, allow_nan=False, default=len if codec.has_bytes else None)
+    except (TypeError, ValueError):
+        for item in scalars_in(plain):
+            if isinstance(item, float) and not isfinite(item):
+                raise ValueError(f"{name} can't contain {item}") from None
+            if isinstance(item, bytes) and not codec.has_bytes:
+                raise ValueError(f"{name} can't contain bytes, because its type hint doesn't") from None
+    return plain

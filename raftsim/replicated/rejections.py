@@ -7,7 +7,8 @@ from contextlib import suppress
 from typing import Any
 
 from raftsim.machine.user_errors import USER_ERRORS
-from raftsim.replicated.values import codec_of, hints_of, pack, to_plain, unpack
+from raftsim.replicated.hints import hints_of
+from raftsim.replicated.values import codec_of, pack, to_plain, unpack
 
 
 def pack_rejection(error: Exception) -> bytes:

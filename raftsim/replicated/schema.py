@@ -8,9 +8,10 @@ from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from typing import ClassVar, get_origin
 
+from raftsim.replicated.hints import hints_of
 from raftsim.replicated.markers import marker_of
 from raftsim.replicated.methods import Method, method_of
-from raftsim.replicated.values import codec_of, hints_of
+from raftsim.replicated.values import codec_of
 
 
 @lru_cache(maxsize=64)

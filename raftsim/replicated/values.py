@@ -5,18 +5,22 @@ Dicts keep their order, because commands can observe it. Sets are sorted, becaus
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import deque
 from collections.abc import Callable, Iterator
-from dataclasses import fields, is_dataclass
+from dataclasses import MISSING, fields, is_dataclass
 from functools import lru_cache, partial
-from typing import Any, Final, NewType, get_args, get_origin, get_type_hints
+from typing import Any, Final, get_origin
 
 import msgpack
 import msgspec
 from msgspec import inspect as types
 
+from raftsim.replicated.hints import builtin_equivalent as builtin_equivalent
+from raftsim.replicated.hints import hints_of as hints_of
+from raftsim.replicated.hints import unaliased as unaliased
+from raftsim.replicated.shapes import Shape
+
 SCALARS: Final = frozenset((type(None), bool, int, float, str, bytes))
-RECORD_TYPES: Final = (types.DataclassType, types.TypedDictType, types.NamedTupleType)
 _BIG_INTEGER: Final = 1  # the MessagePack extension for integers beyond 64 bits
 
 
@@ -26,14 +30,9 @@ class Codec:
     def __init__(self, hint: Any) -> None:
         self.hint = hint
         self._scalar = hint if hint in SCALARS else None  # Its values need no conversion.
-        parts = list(_parts(hint, set()))
-        self.info = parts[0]
-        self.has_bytes = any(isinstance(part, types.BytesType | types.ByteArrayType) for part in parts)
-        self.has_decimals = any(isinstance(part, types.DecimalType) for part in parts)
-        self.has_records = any(isinstance(part, RECORD_TYPES) for part in parts)
-        self._may_have_sets = any(
-            isinstance(part, types.SetType | types.FrozenSetType | types.AnyType) for part in parts
-        )
+        self.shape = Shape(hint)
+        self.has_bytes = self.shape.contains(types.BytesType, types.ByteArrayType, types.MemoryViewType)
+        self._may_have_sets = self.shape.contains(types.SetType, types.FrozenSetType, types.AnyType)
 
     def to_plain(self, value: object) -> Any:
         """Validate a value, and return it as plain data. Raises TypeError or ValueError."""
@@ -49,7 +48,7 @@ class Codec:
         """
         normalized = _convert(given, self.hint)
         plain = to_plain(normalized) if self._may_have_sets else to_builtins(normalized)
-        if exactly and self.has_records:
+        if exactly and self.shape.has_records:
             require_all_keys(given, plain)
         return plain
 
@@ -60,7 +59,7 @@ class Codec:
     def from_plain_exactly(self, plain: object) -> Any:
         """Like `from_plain`, but an unknown field is an error."""
         value = _convert(plain, self.hint)
-        if self.has_records:
+        if self.shape.has_records:
             require_all_keys(plain, to_builtins(value))
         return value
 
@@ -72,15 +71,20 @@ def to_plain(value: Any) -> Any:
     """Return any supported value as plain data, without validating it."""
     if type(value) in SCALARS:
         return value
+    if (names := _field_names(type(value))) is not None:
+        return {name: to_plain(getattr(value, name)) for name in names}
     if isinstance(value, dict):
         return {to_builtins(key): to_plain(item) for key, item in value.items()}
-    if isinstance(value, set | frozenset):
+    if isinstance(value, (set, frozenset)):
         return sorted(map(to_plain, value), key=pack)
-    if isinstance(value, list | tuple | deque):
+    if isinstance(value, (list, tuple, deque)):
         return [to_plain(item) for item in value]
-    if is_dataclass(value):
-        return {field.name: to_plain(getattr(value, field.name)) for field in fields(value)}
     return to_builtins(value)
+
+
+@lru_cache(maxsize=1024)
+def _field_names(cls: Any) -> tuple[str, ...] | None:
+    return tuple(field.name for field in fields(cls)) if is_dataclass(cls) else None
 
 
 def scalars_in(value: Any) -> Iterator[Any]:
@@ -124,65 +128,24 @@ def require_all_keys(given: Any, kept: Any) -> None:
             require_all_keys(*pair)
 
 
-def builtin_equivalent(hint: Any) -> Any:
-    """Return the hint that a `deque` or `Counter` is stored as. Return any other hint unchanged."""
-    kind, arguments = get_origin(hint) or hint, get_args(hint) or (Any,)
-    if kind is deque:
-        return list.__class_getitem__(arguments)
-    return dict.__class_getitem__((*arguments, int)) if kind is Counter else hint
-
-
-def unaliased(hint: Any) -> Any:
-    """Return the hint behind a `NewType` or a `type` statement."""
-    if isinstance(hint, NewType):
-        return unaliased(hint.__supertype__)
-    return unaliased(hint.__value__) if type(hint).__name__ == "TypeAliasType" else hint
-
-
-def _hints_of(owner: Any) -> dict[str, Any]:
-    """Return the type hints of a class or function. Raises TypeError if one can't be resolved."""
-    try:
-        return get_type_hints(owner, include_extras=True)
-    except NameError as error:
-        raise TypeError(f"{owner.__qualname__}: {error}. Define it at the top level of the module") from None
-
-
-hints_of: Final[Callable[[Any], dict[str, Any]]] = lru_cache(maxsize=1024)(_hints_of)
-
-
-def _parts(hint: Any, seen: set[int]) -> Iterator[types.Type]:
-    """Yield the description of `hint`, and of every type inside it."""
-    hint = unaliased(hint)
-    if isinstance(hint, type):
-        if id(hint) in seen:
-            return
-        seen.add(id(hint))
-    stored = builtin_equivalent(hint)
-    info = types.type_info(stored)
-    if isinstance(info, types.CustomType | types.StructType | types.RawType | types.ExtType):
-        raise TypeError(f"{hint!r} can't be stored. Use a dataclass, or a built-in type such as dict or list")
-    if isinstance(info, types.DictType) and isinstance(info.key_type, types.DataclassType):
-        raise TypeError(f"{hint!r} can't be stored, because its keys are dataclasses. Use a NamedTuple")
-    yield info
-    inner = [argument for argument in get_args(stored) if _is_hint(argument)]
-    if isinstance(info, RECORD_TYPES):
-        hints = hints_of(get_origin(info.cls) or info.cls)
-        inner += [hints.get(field.name, Any) for field in info.fields]
-    elif isinstance(info, types.CollectionType | types.DictType) and not inner:
-        inner = [Any]
-    for part in inner:
-        yield from _parts(part, seen)
-
-
-def _is_hint(argument: Any) -> bool:
-    """Tell a type argument from a literal, a constraint, or an ellipsis."""
-    argument = unaliased(argument)
-    return isinstance(argument, type) or get_origin(argument) is not None
+def build_dataclass(cls: Any, values: dict[str, Any]) -> Any:
+    """Build a dataclass as msgspec does, which is without `__init__` but with `__post_init__`."""
+    instance = object.__new__(cls)
+    for field in fields(cls):
+        value = values.get(field.name, field.default)
+        if value is MISSING:
+            if not callable(field.default_factory):
+                raise ValueError(f"{cls.__name__}.{field.name} isn't in the snapshot, and has no default")
+            value = field.default_factory()
+        object.__setattr__(instance, field.name, value)
+    if hasattr(instance, "__post_init__"):
+        instance.__post_init__()
+    return instance
 
 
 def to_builtins(value: object) -> Any:
     """Like `to_plain`, but much faster, and with sets in any order."""
-    return msgspec.to_builtins(value, builtin_types=(bytes,), enc_hook=_encode_collection)
+    return msgspec.to_builtins(value, builtin_types=(bytes,), enc_hook=encode_collection)
 
 
 def _convert(plain: object, hint: Any) -> Any:
@@ -192,7 +155,7 @@ def _convert(plain: object, hint: Any) -> Any:
         raise ValueError(str(error)) from None
 
 
-def _encode_collection(value: object) -> object:
+def encode_collection(value: object) -> object:
     if not isinstance(value, deque):
         raise TypeError(f"an object of type {type(value).__name__} can't be stored")
     if value.maxlen is not None:

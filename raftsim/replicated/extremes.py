@@ -1,0 +1,80 @@
+"""Explains a call that failed with an extreme argument, and stops a test's call that such an argument keeps busy."""
+
+from __future__ import annotations
+
+import signal
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any, Final, get_origin
+
+import msgspec
+
+from raftsim.replicated.choices import choices_of
+from raftsim.replicated.hints import builtin_equivalent
+from raftsim.replicated.methods import Method
+from raftsim.replicated.shapes import Form, Shape
+
+LARGE_COLLECTION: Final = 250  # A snapshot splits a collection of this size into several records.
+_CPU_LIMIT_S: Final = 1.0  # A server that's busy for this long has lost its leadership.
+_IMPORTS: Final = {"Between": "raftsim.replicated", "Meta": "msgspec"}
+
+
+class NeverFinishes(Exception):
+    """A method is still working on an extreme argument."""
+
+
+def extreme_advice(method: Method, arguments: dict[str, Any]) -> str:
+    """Return a line for each extreme value in arguments in their JSON form, with a type hint that would refuse it."""
+    typed = method.decode_arguments(msgspec.json.encode(arguments))
+    lines = [line for name, codec in method.parameters.items() for line in _advice(codec.shape, [typed[name]], name)]
+    return "\n".join(f"In {method.name}, {line}" for line in dict.fromkeys(lines))
+
+
+@contextmanager
+def cpu_limit(method: Method, arguments: dict[str, Any]) -> Iterator[None]:
+    """Raise NeverFinishes inside a call that loops in proportion to an extreme argument, which is in its JSON form.
+
+    Calls with ordinary arguments have no limit. Nor do calls on Windows or outside the main thread.
+    """
+    if not hasattr(signal, "setitimer") or threading.current_thread() is not threading.main_thread():
+        yield
+        return
+
+    def interrupt(*_: object) -> None:
+        if extreme_advice(method, arguments):
+            raise NeverFinishes(f"{method.name} was still running after {_CPU_LIMIT_S:g} s, and would block a server")
+
+    previous = signal.signal(signal.SIGVTALRM, interrupt)
+    signal.setitimer(signal.ITIMER_VIRTUAL, _CPU_LIMIT_S, _CPU_LIMIT_S)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.signal(signal.SIGVTALRM, signal.SIG_DFL if previous is None else previous)
+
+
+def _advice(shape: Shape, values: list[Any], path: str) -> Iterator[str]:
+    if shape.form is Form.SCALAR:
+        for extreme in choices_of(shape).scalar.extremes:
+            if any(extreme.includes(value) for value in values if _is_decoded(shape, value)):
+                yield _sentence(path, extreme.label, extreme.narrower)
+        return
+    if shape.form in (Form.COLLECTION, Form.MAPPING) and any(len(value) >= LARGE_COLLECTION for value in values):
+        name = (get_origin(stored := builtin_equivalent(shape.bare_hint)) or stored).__name__
+        yield _sentence(path, "a large collection", f"Annotated[{name}[...], Meta(max_length=100)]")
+    for part, step, column in shape.columns(values):
+        if inner := list(column):
+            yield from _advice(part, inner, path + step)
+
+
+def _is_decoded(shape: Shape, value: object) -> bool:
+    return shape.cls is Any or type(value) is shape.cls
+
+
+def _sentence(path: str, label: str, narrower: str) -> str:
+    fact = f"{path} is {label}, which a server accepts."
+    if not narrower:
+        return fact
+    imports = "".join(f" (from {module} import {name})" for name, module in _IMPORTS.items() if f"{name}(" in narrower)
+    return f"{fact} To refuse such calls, give it a type hint like {narrower}{imports}."
