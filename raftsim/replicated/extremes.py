@@ -6,10 +6,12 @@ import signal
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from copy import deepcopy
 from typing import Any, Final, get_origin
 
 import msgspec
 
+from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.choices import choices_of
 from raftsim.replicated.hints import builtin_equivalent
 from raftsim.replicated.methods import Method
@@ -52,6 +54,19 @@ def cpu_limit(method: Method, arguments: dict[str, Any]) -> Iterator[None]:
     finally:
         signal.setitimer(signal.ITIMER_VIRTUAL, 0)
         signal.signal(signal.SIGVTALRM, signal.SIG_DFL if previous is None else previous)
+
+
+def require_termination(method: Method, arguments: dict[str, Any], state: object) -> None:
+    """Try a call on a copy of `state`, and raise NeverFinishes. Do this before a simulated cluster gets the call."""
+    typed = method.decode_arguments(msgspec.json.encode(arguments))
+    try:
+        copy = deepcopy(state)
+        with cpu_limit(method, arguments):
+            method.function(copy, **typed)
+    except NeverFinishes:
+        raise
+    except USER_ERRORS:
+        return  # The cluster reports any other failure.
 
 
 def _advice(shape: Shape, values: list[Any], path: str) -> Iterator[str]:

@@ -22,7 +22,8 @@ from typing import Any, Final, get_args, get_origin
 import msgpack
 
 from raftsim.machine.user_errors import USER_ERRORS
-from raftsim.replicated.values import codec_of, hints_of, pack, to_builtins, unaliased, unpack
+from raftsim.replicated.hints import hints_of, unaliased
+from raftsim.replicated.values import codec_of, pack, to_builtins, unpack
 
 # The packed defaults by field, for each dataclass. Versions can rename a class, so its key is its field names.
 _Table = dict[tuple[str, ...], dict[str, bytes]]

@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import MISSING, dataclass, fields, is_dataclass
+from dataclasses import dataclass, fields, is_dataclass
 from functools import lru_cache
 from heapq import merge
 from itertools import chain, islice
@@ -28,16 +28,8 @@ from typing import Any, Final, SupportsBytes, Union, get_args, get_origin
 from raftsim.machine.base import Slices
 from raftsim.machine.value_count import check_value_count
 from raftsim.replicated.field_defaults import defaults_of, drop_new_defaults, with_defaults
-from raftsim.replicated.values import (
-    builtin_equivalent,
-    codec_of,
-    hints_of,
-    pack,
-    to_builtins,
-    to_plain,
-    unaliased,
-    unpack,
-)
+from raftsim.replicated.hints import builtin_equivalent, hints_of, unaliased
+from raftsim.replicated.values import build_dataclass, codec_of, pack, to_builtins, to_plain, unpack
 
 MAX_RECORD_VALUES: Final = 1 << 20  # Only a value whose type can't be split comes near this.
 MAX_SPLIT_DEPTH: Final = 150  # Restoring must not overflow the stack, which is deeper than when saving.
@@ -308,7 +300,7 @@ class SnapshotReader:
         if field_hints and skipped is not None and not items:  # This is an unrelated class, not another version.
             raise _unknown_field(path, skipped)
         if field_hints is not None:
-            return _instance(layout.kind, items)
+            return build_dataclass(layout.kind, items)
         return items if type(items) is layout.kind else layout.kind(items)
 
     def _typed_record(self, plain: object, hint: Any, path: str) -> Any:
@@ -349,21 +341,6 @@ def _unknown_field(path: str, name: str) -> ValueError:
 
 def _hashable(key: object) -> object:
     return tuple(map(_hashable, key)) if isinstance(key, list) else key
-
-
-def _instance(cls: Any, values: dict[str, Any]) -> Any:
-    """Build a dataclass as msgspec does, which is without `__init__` but with `__post_init__`."""
-    instance = object.__new__(cls)
-    for field in fields(cls):
-        value = values.get(field.name, field.default)
-        if value is MISSING:
-            if not callable(field.default_factory):
-                raise ValueError(f"{cls.__name__}.{field.name} isn't in the snapshot, and has no default")
-            value = field.default_factory()
-        object.__setattr__(instance, field.name, value)
-    if hasattr(instance, "__post_init__"):
-        instance.__post_init__()
-    return instance
 
 
 @lru_cache(maxsize=1024)

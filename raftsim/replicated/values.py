@@ -15,9 +15,7 @@ import msgpack
 import msgspec
 from msgspec import inspect as types
 
-from raftsim.replicated.hints import builtin_equivalent as builtin_equivalent
-from raftsim.replicated.hints import hints_of as hints_of
-from raftsim.replicated.hints import unaliased as unaliased
+from raftsim.replicated.hints import builtin_equivalent
 from raftsim.replicated.shapes import Shape
 
 SCALARS: Final = frozenset((type(None), bool, int, float, str, bytes))

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from textwrap import indent
 from typing import Any, Final
 
-from hypothesis import reject
+from hypothesis import note, reject
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 from msgspec import inspect as types
@@ -13,13 +14,14 @@ from msgspec import inspect as types
 from raftsim.machine.plain_class import adapter_in
 from raftsim.replicated.calls import Call
 from raftsim.replicated.examples import Examples, typed_arguments
+from raftsim.replicated.extremes import extreme_advice, require_termination
 from raftsim.replicated.methods import Method, method_of
 from raftsim.replicated.schema import methods_of
 from raftsim.testing.hypothesis_versions import HAS_ALPHABETS
 from raftsim.testing.machine_factory import factory_for
 
 _CHOICES: Final = st.sampled_from(range(256))
-_LARGE: Final = 10_000  # A method may loop or allocate in proportion to a number.
+_LARGE: Final = 10_000  # A method may loop or allocate in proportion to a number, so larger ones are extremes.
 
 
 def add_derived_rules(test: Any) -> None:
@@ -43,6 +45,9 @@ def _rule_for(name: str) -> Callable[..., Any]:
 
     def call(self: Any, arguments: dict[str, Any]) -> None:
         method: Method = self._derived_methods[name]
+        if advice := extreme_advice(method, arguments):
+            note(indent(advice, "# "))
+            require_termination(method, arguments, self.cluster._context.target.reference.users_object())
         self.cluster.send(Call(method.function, **typed_arguments(method, arguments)))
 
     call.__name__ = call.__qualname__ = f"call_{name}"
