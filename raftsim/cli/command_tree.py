@@ -25,7 +25,7 @@ from raftsim.local_cluster.errors import NoCluster
 COMMANDS = {
     "Run a cluster:": {
         "demo": "Start a local cluster with a live dashboard",
-        "cluster": "Start a cluster, and kill, pause, or isolate its servers",
+        "cluster": "Start a local cluster and inject faults into it",
         "agent": "Run a single server",
         "config": "Validate and show an agent's configuration",
         "tls": "Generate and inspect TLS certificates",
@@ -86,6 +86,8 @@ COMMANDS = {
         "version": "Print the raftsim version",
     },
 }
+# The maintainers' tools, and Nomad's commands that do nothing here. `raftsim help -all` only names them.
+OTHER_COMMANDS = ("experiment", "fidelity", "mutants", "status", "system")
 OVERVIEW = {  # the commands in `raftsim -help`, which must fit on an 80x24 screen
     "Break and repair a local cluster:": ("demo", "cluster", "operator", "why", "drill"),
     "Script failovers:": ("new", "run", "ui"),
@@ -116,7 +118,12 @@ class RootGroup(GoGroup):
 
     def full_help(self, ctx: click.Context) -> str:
         """Return the help that lists every command."""
-        return self._help_with(ctx, help_text.commands(COMMANDS), help_text.examples(self.examples))
+        sections = {
+            heading: {name: summary for name, summary in section.items() if name not in OTHER_COMMANDS}
+            for heading, section in COMMANDS.items()
+        }
+        others = f"Maintainer tools and no-ops: {', '.join(OTHER_COMMANDS)}"
+        return self._help_with(ctx, help_text.commands(sections), help_text.examples(self.examples), others)
 
     def _help_with(self, ctx: click.Context, *sections: str) -> str:
         usage = f"Usage: {ctx.command_path} {self._usage(ctx)}"

@@ -31,7 +31,10 @@ def test_help_fits_one_screen_and_points_to_the_full_list() -> None:
 def test_full_help_lists_every_command(args: list[str]) -> None:
     code, out, _ = run(*args)
     assert code == 0
-    assert re.findall(r"^ {4}([a-z-]+) ", out, re.MULTILINE) == list(command_tree.raftsim.lazy)
+    described = re.findall(r"^ {4}([a-z-]+) ", out, re.MULTILINE)
+    named = out.splitlines()[-1].partition(": ")[2].split(", ")
+    assert named == ["experiment", "fidelity", "mutants", "status", "system"]
+    assert described == [name for name in command_tree.raftsim.lazy if name not in named]
     assert max(map(len, out.splitlines())) <= 80
 
 
