@@ -13,7 +13,7 @@ import errno
 import os
 import sys
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from threading import Thread
 from typing import Any, Final, NamedTuple, NoReturn
@@ -181,6 +181,40 @@ def session_members(leader: int) -> dict[int, int]:
                 if os.getsid(pid) == leader:
                     members[pid] = os.getpgid(pid)
     return members
+
+
+def command_line(pid: int) -> list[str]:
+    """Return a process's arguments, or an empty list if it has exited or belongs to another user."""
+    if sys.platform == "darwin":
+        import psutil  # noqa: PLC0415 - only installed on macOS
+
+        with suppress(psutil.Error):
+            process = psutil.Process(pid)
+            if os.geteuid() in (0, process.uids().real):
+                return list(process.cmdline())
+    elif sys.platform == "linux":
+        with suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as file:
+            os.kill(pid, 0)
+            return [os.fsdecode(word) for word in file.read().split(b"\0")[:-1]]
+    return []
+
+
+def command_lines() -> Iterator[tuple[int, list[str]]]:
+    """Yield the PID and the `command_line` of every visible process."""
+    return ((pid, command_line(pid)) for pid in _pids())
+
+
+def prints_to(pid: int, path: os.PathLike[str]) -> bool:
+    """Return whether a process's standard output is this file."""
+    if sys.platform == "darwin":
+        import psutil  # noqa: PLC0415 - only installed on macOS
+
+        with suppress(psutil.Error, OSError):
+            return any(file.fd == 1 and os.path.samefile(file.path, path) for file in psutil.Process(pid).open_files())
+    else:
+        with suppress(OSError):
+            return os.path.samefile(f"/proc/{pid}/fd/1", path)
+    return False
 
 
 def _pids() -> list[int]:

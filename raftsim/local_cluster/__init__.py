@@ -1,6 +1,7 @@
 """Local clusters of real server processes.
 
 - `cluster.py`: creates, starts, and stops a cluster, and injects faults
+- `destroy.py`: stops and deletes a cluster whose files may be corrupt
 - `cluster_spec.py` and `stored_cluster_id.py`: node names, IDs, ports, and directories
 - `local_node.py`: one node's files and process
 - `product_node.py` and `relay.py`: a node that runs another product's server, and the relay that injects link faults

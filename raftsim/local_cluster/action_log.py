@@ -47,7 +47,7 @@ def note(directory: Path, action: Action) -> None:
 def read(directory: Path) -> list[Action]:
     """Return all logged actions in order, skipping incomplete lines."""
     try:
-        lines = (directory / _FILE).read_text(encoding="utf-8").splitlines()
+        lines = (directory / _FILE).read_text(encoding="utf-8", errors="replace").splitlines()
     except OSError:
         return []
     actions = []

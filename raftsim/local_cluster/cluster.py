@@ -41,7 +41,7 @@ from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
 from raftsim.local_cluster.errors import ClusterError, NoCluster
 from raftsim.local_cluster.history import was_member
-from raftsim.local_cluster.local_node import ClusterNode, forget_link_faults
+from raftsim.local_cluster.local_node import ClusterNode, forget_link_faults, read_process
 from raftsim.local_cluster.membership import selectable, with_membership
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
 from raftsim.local_cluster.state_dir import state_dir_hint, unwritable
@@ -506,19 +506,23 @@ class LocalCluster:
                 node.kill()
 
     def _require_unowned(self) -> None:
-        owner = self.owner()
-        if owner:
-            command = owner_command(self.directory)
-            raise ClusterError(
-                f"this cluster is owned by a running raftsim {command} (pid {owner.pid}) and stops when that exits. "
-                f"To restart one server, run 'raftsim cluster node restart -name={self.directory.name} NODE'"
-            )
+        if not self._tied:
+            require_unowned(self.directory)
 
     @contextmanager
     def _locked(self) -> Iterator[None]:
         with (self.directory / "lock").open("w") as file:
             system.fcntl.flock(file, system.fcntl.LOCK_EX)
             yield
+
+
+def require_unowned(directory: Path) -> None:
+    """Raise ClusterError if a running demo or drill owns the cluster."""
+    if owner := owner_of(directory):
+        raise ClusterError(
+            f"this cluster is owned by a running raftsim {owner_command(directory)} (pid {owner.pid}) and stops when "
+            f"that exits. To restart one server, run 'raftsim cluster node restart -name={directory.name} NODE'"
+        )
 
 
 def is_temporary(directory: Path) -> bool:
@@ -536,10 +540,7 @@ def owner_command(directory: Path) -> str:
 
 def owner_of(directory: Path) -> ProcessId | None:
     """Return the process that the nodes in `directory` are tied to, or None if it isn't running."""
-    try:
-        owner = ProcessId.parse((directory / "owner").read_text("utf-8"))
-    except OSError:
-        return None
+    owner = read_process(directory / "owner")
     return owner if owner and owner.state() != DEAD else None
 
 

@@ -216,15 +216,16 @@ def has_plan(directory: Path) -> bool:
 def load_plan(directory: Path) -> Plan:
     """Load the plan from `directory`. Raises ClusterError if it's missing or corrupt."""
     path = directory / _FILE
+    advice = f". To delete the cluster, run 'raftsim cluster destroy -name={directory.name}'"
     try:
         document = load_json(read_file(path, MAX_FILE_BYTES))
         spec = {**document["spec"], "names": tuple(document["spec"].get("names", ()))}
         nodes = tuple(NodePlan(**node) for node in document["nodes"])
         return Plan(ClusterSpec(**spec), nodes, document.get("cluster_id", ""))
     except OSError as error:
-        raise ClusterError(f"{path}: {error.strerror}") from None
-    except (ValueError, TypeError, KeyError) as error:
-        raise ClusterError(f"{path}: corrupt file: {error}") from None
+        raise ClusterError(f"{path}: {error.strerror}{advice if directory.is_dir() else ''}") from None
+    except (ValueError, TypeError, KeyError, AttributeError) as error:
+        raise ClusterError(f"{path}: corrupt file: {error}{advice}") from None
 
 
 def _ports(spec: ClusterSpec) -> list[tuple[int, int]]:

@@ -36,6 +36,8 @@ _ORPHAN_WAIT_S: Final = 30.0
 _MAX_LOG_BYTES = 10 << 20  # size above which the log is rotated to agent.log.1 on the next start
 _TAIL_BYTES = 4096
 _TAIL_LINES = 5
+CONFIG: Final = "agent.json"
+LOG: Final = "agent.log"
 BLOCKED: Final = "blocked.json"
 STATUS_TIMEOUT_S: Final = 1.0
 _FAULTS: Final = "/v1/raftsim/fault"  # available on servers that run with `-faults`
@@ -73,7 +75,7 @@ class ClusterNode:
 
     @property
     def log_path(self) -> Path:
-        return self.directory / "agent.log"
+        return self.directory / LOG
 
     @property
     def faults_path(self) -> Path:
@@ -91,12 +93,12 @@ class ClusterNode:
         return Path(self.plan.data_dir) / "server" / "raft"
 
     def _config(self) -> dict[str, Any]:
-        config: dict[str, Any] = json.loads((self.directory / "agent.json").read_text())
+        config: dict[str, Any] = json.loads((self.directory / CONFIG).read_text())
         return config
 
     def write_config(self, config: dict[str, Any]) -> None:
         self.directory.mkdir(parents=True, exist_ok=True)
-        path = self.directory / "agent.json"
+        path = self.directory / CONFIG
         path.touch()
         path.chmod(0o600)  # restrict access before writing the key
         path.write_text(json.dumps(config, indent=2) + "\n")
@@ -151,10 +153,7 @@ class ClusterNode:
 
     def process(self) -> ProcessId | None:
         """Return this node's most recent process, whether or not it's still running."""
-        try:
-            return ProcessId.parse((self.directory / "pid").read_text())
-        except OSError:
-            return None
+        return read_process(self.directory / "pid")
 
     def state(self) -> str:
         """Return RUNNING, PAUSED, or DEAD."""
@@ -176,12 +175,12 @@ class ClusterNode:
 
         The server rejects cross-origin requests unless its configuration sets `same_origin` explicitly.
         """
-        config = (self.directory / "agent.json").read_text(errors="replace")
+        config = (self.directory / CONFIG).read_text(errors="replace")
         self.await_orphan()
         log_path = self.log_path
         if log_path.exists() and log_path.stat().st_size > _MAX_LOG_BYTES:
             log_path.replace(log_path.with_suffix(".log.1"))
-        arguments = ["agent", f"-config={self.directory / 'agent.json'}"]
+        arguments = ["agent", f"-config={self.directory / CONFIG}"]
         if self._tied:
             arguments.append("-die-with-parent")
         if '"same_origin"' not in config:
@@ -209,7 +208,7 @@ class ClusterNode:
         if not poll_until(lambda: self.state() != DEAD or not _is_locked(self.log_path), _ORPHAN_WAIT_S, 0.05):
             raise ClusterError(
                 f"{self.plan.name} is still running from an interrupted start. Kill the process whose command line has "
-                f"{self.directory / 'agent.json'}, and try again"
+                f"{self.directory / CONFIG}, and try again"
             )
 
     def await_ready(self, deadline: float) -> None:
@@ -351,6 +350,14 @@ class ClusterNode:
                 return log.read().decode(errors="replace")
         except OSError:
             return ""
+
+
+def read_process(path: Path) -> ProcessId | None:
+    """Return the process in a PID file, or None if the file is missing or corrupt."""
+    try:
+        return ProcessId.parse(path.read_text("utf-8")) if path.is_file() else None
+    except (OSError, ValueError):
+        return None
 
 
 def start_agent(arguments: list[str], log_fd: int, ready_fd: int) -> subprocess.Popen[bytes]:

@@ -18,12 +18,15 @@ from raftsim.cli.commands.cluster_shared import (
     node_argument,
     open_cluster,
 )
+from raftsim.cli.printing.cluster_notices import show_selection
 from raftsim.cli.printing.cluster_output import export_line
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import role_style, show
+from raftsim.local_cluster.destroy import destroy_cluster, servers_of
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.select_cluster import Purpose
+from raftsim.local_cluster.select_cluster import Purpose, select_name
+from raftsim.local_cluster.state_dir import cluster_dir, existing_cluster
 
 _STATUS_COLUMNS = {
     "Name": "name",
@@ -104,12 +107,16 @@ def stop(*, name: str | None) -> None:
 def destroy(*, name: str | None) -> None:
     """Stop a cluster and delete it, along with its data.
 
-    If the cluster was started with -data-dir, the data in that directory is kept.
+    If the cluster was started with -data-dir, the data in that directory is kept. This command also works if the
+    cluster's files are corrupt or missing.
     """
-    local = open_cluster(name, Purpose.CREATE_OR_DELETE)
-    local.destroy()
-    data_note = f" (kept the data in {local.plan.spec.data_dir})" if local.plan.spec.data_dir else ""
-    show(f"Destroyed cluster {local.directory.name}{data_note}")
+    selected = select_name(name, (), Purpose.CREATE_OR_DELETE)
+    directory = cluster_dir(selected)
+    if not servers_of(directory):  # Servers keep running after their directory is deleted.
+        existing_cluster(selected)
+    show_selection(directory, checks_address=name is None)
+    data_dir = destroy_cluster(directory)
+    show(f"Destroyed cluster {selected}" + (f" (kept the data in {data_dir})" if data_dir else ""))
 
 
 @cluster.command("env", ("Point your shell at the cluster", "eval $(raftsim cluster env)"))

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import show
 from raftsim.local_cluster.cluster import is_temporary, owner_command, owner_of
 from raftsim.local_cluster.cluster_spec import load_plan
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.shell_address import address_variable, clusters_at_address
 from raftsim.local_cluster.state_dir import cluster_names
 from raftsim.products.registry import ADDRESS_VARIABLES
@@ -36,6 +38,7 @@ def advise(introduction: str, command: str) -> None:
 def _fate(directory: Path) -> str:
     command = owner_command(directory)
     moment = f"the {command} exits" if owner_of(directory) else f"the next {command} starts"
-    if data_dir := load_plan(directory).spec.data_dir:
-        return f"It's deleted when {moment}, but its data stays in {data_dir}."
+    with suppress(ClusterError):  # `cluster destroy` also accepts a cluster without a readable plan.
+        if data_dir := load_plan(directory).spec.data_dir:
+            return f"It's deleted when {moment}, but its data stays in {data_dir}."
     return f"Its data is deleted when {moment}."

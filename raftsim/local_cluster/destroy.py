@@ -1,0 +1,115 @@
+"""Stop and delete a cluster without relying on its files, any of which may be missing or corrupt."""
+
+from __future__ import annotations
+
+import os
+import signal
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+from raftsim.agent.process import DEAD, ProcessId
+from raftsim.base import system
+from raftsim.base.mount_points import remove_directory
+from raftsim.local_cluster.cluster import STOP_TIMEOUT_S, require_unowned
+from raftsim.local_cluster.cluster_spec import load_plan
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.local_node import CONFIG, KILL_WAIT_S, LOG, read_process
+
+
+def destroy_cluster(directory: Path) -> Path | None:
+    """Stop the cluster's servers and delete its directory. Return the user's data directory if one is known.
+
+    Raises ClusterError if a running demo or drill owns the cluster, or if a file can't be deleted.
+    """
+    require_unowned(directory)
+    data_dirs = _user_data_dirs(directory)
+    _stop(servers_of(directory))
+    try:
+        if directory.is_symlink():  # Its target may hold unrelated files.
+            target = directory.resolve()
+            directory.unlink()
+            return target
+        with suppress(FileNotFoundError):
+            _remove(directory, [path.resolve() for path in data_dirs])
+    except OSError as error:
+        raise ClusterError(f"can't delete {error.filename or directory}: {error.strerror}") from None
+    _stop(servers_of(directory))  # A concurrent `cluster start` may have launched more.
+    return data_dirs[0].parent if data_dirs else None
+
+
+def servers_of(directory: Path) -> list[ProcessId]:
+    """Return the running servers of the cluster in `directory`.
+
+    A PID file may be missing, and a copy of a cluster's directory has the original's PID files. So the proof is that
+    a process was launched with one of this directory's configurations, or that it's recorded and writes to the log.
+    """
+    recorded = {process: path.parent for path in directory.glob("*/pid") if (process := read_process(path))}
+    servers = {process for process, home in recorded.items() if system.prints_to(process.pid, home / LOG)}
+    for pid, arguments in system.command_lines():
+        process = ProcessId.of(pid) if any(_is_config_in(directory, word) for word in arguments) else None
+        # Read the arguments again, in case the PID was reused meanwhile.
+        if process and (process in recorded or _is_launched_agent(arguments)) and system.command_line(pid) == arguments:
+            servers.add(process)
+    return [server for server in servers if server.state() != DEAD]
+
+
+def _is_config_in(directory: Path, argument: str) -> bool:
+    path = Path(argument.removeprefix("-config="))
+    is_config = path.is_absolute() and path.name == CONFIG
+    return is_config and os.path.realpath(path.parent.parent) == os.path.realpath(directory)
+
+
+def _is_launched_agent(arguments: list[str]) -> bool:
+    """Return whether this is a command line from `start_agent`."""
+    return ("-m", "raftsim", "agent") in zip(arguments, arguments[1:], arguments[2:], strict=False) and any(
+        word.startswith("-ready-fd=") for word in arguments
+    )
+
+
+def _stop(servers: list[ProcessId]) -> None:
+    for server in servers:
+        if server.signal(signal.SIGTERM):
+            server.signal(system.SIGCONT)  # It may be paused.
+    deadline = time.monotonic() + STOP_TIMEOUT_S
+    for server in servers:
+        if not server.wait(max(0.0, deadline - time.monotonic())):
+            server.signal(system.SIGKILL)
+            if not server.wait(KILL_WAIT_S):
+                raise ClusterError(f"a server (pid {server.pid}) didn't exit after SIGKILL")
+
+
+def _user_data_dirs(directory: Path) -> list[Path]:
+    """Return each server's directory under -data-dir."""
+    with suppress(ClusterError, TypeError):
+        plan = load_plan(directory)
+        if plan.spec.data_dir:
+            return [Path(node.data_dir) for node in plan.nodes]
+    return []
+
+
+def _remove(directory: Path, kept: list[Path]) -> None:
+    """Remove a directory, except for any `kept` directories inside it."""
+    for path in _directories(directory, kept):
+        if not os.access(path, os.R_OK | os.W_OK | os.X_OK):
+            with suppress(OSError):
+                path.chmod(0o700)
+    if not any(path.is_relative_to(directory.resolve()) for path in kept):
+        remove_directory(directory)
+    elif directory.resolve() not in kept:
+        for entry in list(directory.iterdir()):
+            if entry.is_dir() and not entry.is_symlink():
+                _remove(entry, kept)
+            else:
+                entry.unlink()
+
+
+def _directories(directory: Path, kept: list[Path]) -> Iterator[Path]:
+    """Yield each directory before listing it, so that the caller can make it readable."""
+    if directory.resolve() not in kept:
+        yield directory
+        with suppress(PermissionError):
+            for entry in directory.iterdir():
+                if entry.is_dir() and not entry.is_symlink():
+                    yield from _directories(entry, kept)
