@@ -11,7 +11,6 @@ from __future__ import annotations
 import importlib
 import inspect
 import os
-import re
 import sys
 from dataclasses import dataclass
 from importlib.util import module_from_spec, spec_from_file_location
@@ -26,7 +25,6 @@ from raftsim.machine.sessions import Sessions
 from raftsim.machine.user_errors import CannotReplay
 
 SUFFIX: Final = ".py"
-_MAIN_GUARD: Final = re.compile(rb"^if __name__ == .__main__.:", re.MULTILINE)
 _REQUIRED_METHODS: Final = ("check_command", "apply", "query", "snapshot", "restore", "replace")
 
 
@@ -44,7 +42,7 @@ class NamedMachine:
 
     def replay_elsewhere(self, history: list[Any]) -> list[Any]:
         """See `sim.hash_seed_check.Importable`."""
-        return _replay(absolute(self.name), "", history)
+        return _replay(absolute(self.name), history)
 
     def check_for_clients(self) -> None:
         """Check that the machine provides sample commands for simulated clients. Raises ConfigError."""
@@ -67,24 +65,15 @@ class GivenMachine:
 
     def replay_elsewhere(self, history: list[Any]) -> list[Any]:
         """See `sim.hash_seed_check.Importable`."""
-        module = inspect.getmodule(self.factory)
-        file = getattr(module, "__file__", None) or ""
-        name = getattr(self.factory, "__qualname__", "")
-        if module is None or not os.path.isfile(file) or getattr(module, name, None) is not self.factory:
-            raise CannotReplay("the state machine isn't defined at the top level of a file")
-        is_script = module.__name__ == "__main__"
-        if is_script and not _MAIN_GUARD.search(Path(file).read_bytes()):
-            raise CannotReplay('importing the script would run it again, because it has no `if __name__ == "__main__"`')
-        in_package = module.__name__ if module.__package__ and not is_script else ""
-        return _replay(absolute(f"{file}:{name}"), in_package, history)
+        return _replay(self.factory, history)
 
 
-def _replay(name: str, module: str, history: list[Any]) -> list[Any]:
+def _replay(machine: str | MachineFactory, history: list[Any]) -> list[Any]:
     if sys.platform == "emscripten":
         raise CannotReplay("a browser can't start processes")
     from raftsim.agent.replay_processes import WORKERS  # noqa: PLC0415 - the browser's archive omits it
 
-    return WORKERS.replay(name, module, history)
+    return WORKERS.replay(machine, history)
 
 
 def is_machine_name(name: str) -> bool:
@@ -142,6 +131,11 @@ def import_state_machine(name: str) -> Machine:
             f"raftsim.machine: {name} returned an object of type {kind}, which is missing {', '.join(missing)}"
         )
     return with_sessions(factory, machine) if module_name.endswith(SUFFIX) else machine
+
+
+def import_from_file(path: str, name: str) -> Any:
+    """Return a top-level name of a Python file. Raises ConfigError or AttributeError."""
+    return getattr(_import_module(path), name)
 
 
 def missing_methods(machine: object) -> list[str]:

@@ -15,7 +15,8 @@ from typing import Any, Final
 import msgpack
 
 from raftsim.base.child_interpreter import launching_worker
-from raftsim.machine.user_errors import CannotReplay, describe_error
+from raftsim.machine.plain_class import MachineFactory
+from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
 
 # Two random seeds would order half of all pairs alike. These disagree on common names, such as "a", "b", and "c".
 _HASH_SEEDS: Final = (8, 38)
@@ -50,13 +51,14 @@ class _Workers:
         self._owner = 0, ""  # the process that started the workers, and the module that they imported
         self._lock = Lock()
 
-    def replay(self, name: str, module: str, history: list[Any]) -> list[Any]:
-        """Return each worker's steps. `module` is the import name of the file in `name`, if it has one."""
+    def replay(self, machine: str | MachineFactory, history: list[Any]) -> list[Any]:
+        """Return each worker's steps. `machine` is a factory, or a name with an absolute path."""
         if _IN_WORKER in os.environ:
             raise CannotReplay("this process is already a replay")
+        source, sendable = _sendable(machine)
         with self._lock:
             try:
-                responses = self._exchange(name.rpartition(":")[0], msgpack.packb((name, module, history)))
+                responses = self._exchange(source, msgpack.packb((sendable, history)))
             except BaseException as error:
                 self.close()  # Otherwise, the next replay could read this one's response.
                 if isinstance(error, Exception):  # A failure of this optional check must not fail the user's run.
@@ -82,6 +84,18 @@ class _Workers:
                 worker.close()
         self._workers = []
         self._owner = 0, ""
+
+
+def _sendable(machine: str | MachineFactory) -> tuple[str, str | bytes]:
+    """Return a state machine's module, and its name or its pickled factory. Raises CannotReplay."""
+    if isinstance(machine, str):
+        return machine.rpartition(":")[0], machine
+    try:
+        from raftsim.agent.pickled_factory import pickled, source_of  # noqa: PLC0415 - cloudpickle may be missing
+
+        return source_of(machine), pickled(machine)
+    except USER_ERRORS as error:
+        raise CannotReplay(f"the factory can't be sent to another process: {describe_error(error)}") from None
 
 
 WORKERS: Final = _Workers()

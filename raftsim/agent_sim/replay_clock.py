@@ -7,13 +7,15 @@ apply it days later, when it restarts.
 from __future__ import annotations
 
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from datetime import UTC, date, datetime, tzinfo
 from typing import Final
 
 from raftsim.virtual.cpython_internals import set_class_attribute
 
 _TICK_NS: Final = 1_000_000  # per reading, so that a busy wait ends
+_SHARED_NS: Final = 1_700_000_000 * 10**9
 
 
 class ReplayClock:
@@ -22,6 +24,15 @@ class ReplayClock:
 
     def reset(self) -> None:
         self._now_ns = self._start_ns
+
+    @contextmanager
+    def shared(self) -> Iterator[None]:
+        """Show the same time as the other replay processes during the block."""
+        own_ns, self._now_ns = self._now_ns, _SHARED_NS
+        try:
+            yield
+        finally:
+            self._now_ns = own_ns
 
     def install(self) -> None:
         """Replace this process's clock for good. Call this before importing the user's code."""

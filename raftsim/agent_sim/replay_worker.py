@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import faulthandler
-import importlib
+import pickle
 from io import BufferedReader
 from typing import Any, BinaryIO, Final
 
@@ -23,28 +23,28 @@ def main(requests: BufferedReader, responses: BinaryIO, unix_time: int) -> None:
     clock, guard = ReplayClock(unix_time), EffectGuard()
     clock.install()
     guard.install()
-    for name, module, history in msgpack.Unpacker(requests.raw, max_buffer_size=0):
+    for machine, history in msgpack.Unpacker(requests.raw, max_buffer_size=0):
         faulthandler.dump_traceback_later(_TIMEOUT_S, exit=True)
         clock.reset()
-        response = _respond(name, module, history, guard)
+        response = _respond(machine, history, guard, clock)
         faulthandler.cancel_dump_traceback_later()
         responses.write(msgpack.packb(response, unicode_errors="surrogatepass"))
         responses.flush()
 
 
-def _respond(name: str, module: str, history: list[Any], guard: EffectGuard) -> list[Step] | str:
+def _respond(sent: str | bytes, history: list[Any], guard: EffectGuard, clock: ReplayClock) -> list[Step] | str:
     """Return the steps, or the reason that there are none."""
     try:
-        machine = _create(name, module)
+        machine = _create(sent)
         guard.prevented = ""  # Libraries try side effects when they're imported, and do without them.
-        steps = replay(machine, history)
+        steps = replay(machine, history, clock.shared)
     except USER_ERRORS as error:
         return f"another process can't create the state machine: {describe_error(error)}"
     return f"the state machine's commands {guard.prevented}, which a replay may not do" if guard.prevented else steps
 
 
-def _create(name: str, module: str) -> Machine:
-    if not module:
-        return import_state_machine(name)
-    factory = getattr(importlib.import_module(module), name.rpartition(":")[2])
+def _create(machine: str | bytes) -> Machine:
+    if isinstance(machine, str):
+        return import_state_machine(machine)
+    factory = pickle.loads(machine)  # It's from the parent process, through a private pipe.
     return with_sessions(factory, factory())

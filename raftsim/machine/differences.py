@@ -13,7 +13,8 @@ from typing import Any, Final
 import msgpack
 
 from raftsim.machine.base import Machine
-from raftsim.machine.plain_class import adapter_in, without_sessions
+from raftsim.machine.plain_class import Adapter, adapter_in, without_sessions
+from raftsim.machine.user_errors import USER_ERRORS
 
 _SHOWN_CHARS: Final = 120
 _CONTEXT_BYTES: Final = 30
@@ -36,6 +37,24 @@ def state_difference(machine: Machine, actual: bytes, expected: bytes) -> str:
     offset = next((offset for offset in range(shared) if actual[offset] != expected[offset]), shared)
     excerpt = slice(max(0, offset - _CONTEXT_BYTES), offset + _CONTEXT_BYTES)
     return f"the snapshot near byte {offset} is {actual[excerpt]!r} instead of {expected[excerpt]!r}"
+
+
+def fingerprint_or_none(adapter: Adapter | None) -> bytes | None:
+    """Return the fingerprint, unless the state can't be encoded. A server reports that when it needs a snapshot."""
+    try:
+        return None if adapter is None else adapter.fingerprint()
+    except USER_ERRORS:
+        return None
+
+
+def fingerprint_difference(adapter: Adapter | None, actual: bytes | None, expected: bytes | None) -> str:
+    """Like `state_difference`, but return "" if the states are equal or one of them can't be saved."""
+    if adapter is None or actual is None or expected is None or actual == expected:
+        return ""
+    try:
+        return _difference("", adapter.read_fingerprint(actual), adapter.read_fingerprint(expected))
+    except USER_ERRORS:
+        return ""
 
 
 def type_difference(path: str, restored: Any, original: Any) -> str:

@@ -37,6 +37,12 @@ class Adapter(Protocol):
     def show_result(self, result: object) -> str:
         """Format a result for a person."""
 
+    def fingerprint(self) -> bytes:
+        """Encode the state much faster than `snapshot` does. Equal states may have different fingerprints."""
+
+    def read_fingerprint(self, data: bytes) -> dict[str, Any]:
+        """Return a fingerprint's fields as plain data, which is equal for equal states."""
+
     def read_snapshot(self, snapshot: bytes) -> dict[str, Any]:
         """Return a snapshot's fields as plain data."""
 

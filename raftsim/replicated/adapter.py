@@ -10,6 +10,7 @@ from raftsim.machine.user_errors import USER_ERRORS, describe_error
 from raftsim.replicated import methods
 from raftsim.replicated.capture import Capture
 from raftsim.replicated.examples import sample_requests
+from raftsim.replicated.fingerprint import fingerprint, read_fingerprint
 from raftsim.replicated.methods import QUERY, Method
 from raftsim.replicated.schema import methods_of
 from raftsim.replicated.snapshot_format import SnapshotReader
@@ -131,6 +132,12 @@ class ClassAdapter:
 
     def show_result(self, result: object) -> str:
         return methods.show_response(result)
+
+    def fingerprint(self) -> bytes:
+        return fingerprint(self.state)
+
+    def read_fingerprint(self, data: bytes) -> dict[str, Any]:
+        return read_fingerprint(self._class, data)
 
     def read_snapshot(self, snapshot: bytes) -> dict[str, Any]:
         fields: dict[str, Any] = run_to_completion(SnapshotReader([snapshot]).read(Any))

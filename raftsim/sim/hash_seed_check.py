@@ -6,16 +6,22 @@ process, so the verdict depends neither on this process's seed nor on anything t
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import astuple
-from typing import Any, Protocol, runtime_checkable
+from typing import Any, Final, Protocol, runtime_checkable
 
 from raftsim.machine.base import Machine
 from raftsim.machine.differences import result_text, state_difference
+from raftsim.machine.plain_class import adapter_in
 from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
-from raftsim.sim.machine_history import History, Replacement, describe_request, perform, unwrap_result
+from raftsim.sim.machine_history import Replacement, describe_request, perform, unwrap_result
+from raftsim.sim.sample_requests import plain_answer
 from raftsim.sim.state_audit import Budget, state_or_none
 
+NOT_REPLAYED: Final = "dependence on the hash seed wasn't checked"
+
+Work = bytes | tuple[Any, ...] | Replacement  # a command, a query, or an operator's restore
 Step = tuple[Any, bytes | None]  # a result, and the state after it if that was encoded
 
 
@@ -29,11 +35,11 @@ class Importable(Protocol):
         """Return the result of `replay` in each of the two processes. Raises CannotReplay."""
 
 
-def hash_seed_dependence(new_machine: object, history: History) -> str:
+def hash_seed_dependence(new_machine: object, history: Mapping[int, Work]) -> str:
     """Describe the first difference between the two processes, or return "". Raises CannotReplay."""
     if not isinstance(new_machine, Importable):
         raise CannotReplay("the state machine has no name to import it by")
-    plain = [(index, work if isinstance(work, bytes) else astuple(work)) for index, work in history.items()]
+    plain = [(index, _plain(work)) for index, work in history.items()]
     first, second = new_machine.replay_elsewhere(plain)
     for (index, work), (result, state), (expected, expected_state) in zip(history.items(), first, second, strict=False):
         if result != expected and repr(result) != repr(expected):
@@ -51,19 +57,40 @@ def hash_seed_dependence(new_machine: object, history: History) -> str:
     return ""
 
 
-def replay(machine: Machine, history: list[Any]) -> list[Step]:
-    """Apply the plain form of a history, up to the first exception."""
+def _plain(work: Work) -> Any:
+    if isinstance(work, bytes):
+        return work
+    return {"query": work} if isinstance(work, tuple) else astuple(work)
+
+
+def replay(machine: Machine, history: list[Any], shared_time: Callable[[], AbstractContextManager[None]]) -> list[Step]:
+    """Apply the plain form of a history, up to the first failed command.
+
+    Queries run inside `shared_time`, because one that reads the clock can't make the replicas diverge.
+    """
     steps: list[Step] = []
-    budget = Budget()
+    budget, adapter = Budget(), adapter_in(machine)
     for index, work in history:
         try:
             if isinstance(work, bytes):
                 result = unwrap_result(work, perform(machine, index, work))
+            elif isinstance(work, dict):
+                with shared_time():
+                    result = _answer(machine, tuple(work["query"]))
             else:
                 result = perform(machine, index, Replacement(*work))
         except USER_ERRORS as error:
             steps.append((describe_error(error), None))
             break
-        state = state_or_none(machine) if budget.allows_check() or index == history[-1][0] else None
+        may_differ = not isinstance(work, dict) and not (adapter is not None and adapter.is_rejection(result))
+        is_due = (may_differ and budget.allows_check()) or index == history[-1][0]
+        state = state_or_none(machine) if is_due else None
         steps.append((result, state and budget.spend(state)))
     return steps
+
+
+def _answer(machine: Machine, query: tuple[Any, ...]) -> Any:
+    try:
+        return plain_answer(machine.query(query))
+    except USER_ERRORS as error:
+        return type(error).__name__

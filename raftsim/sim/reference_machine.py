@@ -23,25 +23,26 @@ from raftsim.machine.base import (
     run_to_completion,
     snapshot_check,
 )
-from raftsim.machine.differences import result_text, state_difference
+from raftsim.machine.differences import fingerprint_difference, fingerprint_or_none, result_text, state_difference
+from raftsim.machine.plain_class import adapter_in
 from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
 from raftsim.server.requests import BAD_RESULT, OK, Command
-from raftsim.sim.hash_seed_check import hash_seed_dependence
-from raftsim.sim.machine_history import Replacement, describe_request, perform, unwrap_result
+from raftsim.sim.hash_seed_check import NOT_REPLAYED, hash_seed_dependence
+from raftsim.sim.machine_history import History, Replacement, describe_request, perform, unwrap_result
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
 from raftsim.sim.state_audit import StateAudit, state_or_none
 from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.events import REQUEST, Event
 
 EQUAL_ANSWERS: Final = "equal answers"  # the name that violations report for this check
+LARGE_STATE: Final = "large state"  # a subject of `skipped_checks`
 
 
 class Reference:
     """The reference state machine. On the first wrong result, it calls `report` with the server name and a message.
 
     `error` is the user's exception behind that report, if there is one. Each of the `invariants` is called with a
-    server's instance of the user's class after every command. `refusals` and `skipped_replay` are notes
-    for a run that passes.
+    server's instance of the user's class after every command. `refusals` has notes for a run that passes.
     """
 
     def __init__(self, new_machine: Callable[[], Machine], report: Callable[[str, str], None]) -> None:
@@ -52,7 +53,7 @@ class Reference:
         self.error: BaseException | None = None
         self.invariants: dict[str, Callable[[Any], object]] = {}
         self.refusals: dict[str, str] = {}  # the first for each method and type of exception
-        self.skipped_replay = ""
+        self._skipped_replay = ""
         self._audit = StateAudit(self._machine, new_machine)
         self._replayed_index = 0
         self._report = report
@@ -70,6 +71,16 @@ class Reference:
     def users_object(self) -> Any:
         """Return the reference's instance of the user's class, which must not be changed."""
         return self._audit.users_object(self._machine)
+
+    def history(self) -> History:
+        return dict(self._work)
+
+    def skipped_checks(self) -> dict[str, str]:
+        """Return a note about each check that didn't cover the whole run, by subject."""
+        notes = {"replay": self._skipped_replay} if self._skipped_replay else {}
+        if self._audit.skipped:
+            notes[LARGE_STATE] = "the state grew large, so only some requests were followed by a snapshot comparison"
+        return notes
 
     def end(self) -> None:
         """Stop comparing results. After recovery from quorum loss, an index may hold a different command."""
@@ -109,12 +120,18 @@ class Reference:
 
     def run_query(self, name: str, machine: Machine, query: tuple[Any, ...]) -> Any:
         """Run a query on a server's state machine, and check that the state stays the same, even if it raises."""
-        before = self._audit.sample_state(machine)
+        adapter = adapter_in(machine)
+        before = self._audit.sample_state(machine) if adapter is None else fingerprint_or_none(adapter)
         try:
             return machine.query(query)
         finally:
-            if before is not None and (after := state_or_none(machine)) is not None and after != before:
+            if adapter is not None:
+                difference = fingerprint_difference(adapter, fingerprint_or_none(adapter), before)
+            elif before is not None and (after := state_or_none(machine)) is not None and after != before:
                 difference = state_difference(machine, after, before)
+            else:
+                difference = ""
+            if difference:
                 self._fail(name, f"the query {describe_request(machine, query)} changed the state: {difference}")
 
     def take_snapshot(self, name: str, machine: Machine) -> Iterator[bytes]:
@@ -141,8 +158,8 @@ class Reference:
             if difference := hash_seed_dependence(self._new_machine, self._work):
                 self._fail(name, difference)
         except CannotReplay as error:
-            self.skipped_replay = f"dependence on the hash seed wasn't checked: {error}"
-            return self.skipped_replay
+            self._skipped_replay = f"{NOT_REPLAYED}: {error}"
+            return self._skipped_replay
         return ""
 
     def note_refusal(self, method: str, error: BaseException) -> None:
@@ -155,6 +172,7 @@ class Reference:
         """Apply an operator's restore, which replaces the state at `index`."""
         if index > self.index and not self._ended:
             run_to_completion(replacement.apply_to(self._machine, index))
+            self._audit.note_replacement()
             self._work[index] = replacement
             self.index = index
 

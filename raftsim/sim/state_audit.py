@@ -1,7 +1,8 @@
 """Checks of a custom state machine's state, which find a bug at the request that causes it.
 
-Each check encodes the whole state. To keep a run's cost linear, a run has a budget of bytes that grows with every
-request. A small state is checked every time, and a large one at intervals.
+A plain class's fingerprint shows after every request whether its state has changed. The other checks take a snapshot.
+To keep their cost linear, a run has a budget of bytes that grows with every request. A small state gets them every
+time, and a large one at intervals.
 """
 
 from __future__ import annotations
@@ -10,11 +11,19 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from raftsim.machine.base import Machine, run_to_completion
-from raftsim.machine.differences import result_text, state_difference, state_of, type_difference
+from raftsim.machine.differences import (
+    fingerprint_difference,
+    fingerprint_or_none,
+    result_text,
+    state_difference,
+    state_of,
+    type_difference,
+)
 from raftsim.machine.plain_class import adapter_in, without_sessions
 from raftsim.machine.user_errors import USER_ERRORS, MachineError, describe_error
 from raftsim.sim.machine_history import describe_request, unwrap_result
 from raftsim.sim.sample_requests import plain_answer
+from raftsim.trace.command_text import unwrap_command
 
 _INITIAL_BYTES: Final = 256 << 10
 _BYTES_PER_REQUEST: Final = 128
@@ -49,16 +58,27 @@ class StateAudit:
     """Runs the requests of the reference `machine`, and keeps the first problem that it finds in `failure`.
 
     `states` has the state after each index that was checked. A plain class also runs each checked request on a copy
-    that was just restored from a snapshot.
+    that was just restored from a snapshot. `skipped` counts the requests that the budget didn't cover,
+    and `checks_all` lifts the budget.
     """
 
-    def __init__(self, machine: Machine, new_machine: Callable[[], Machine]) -> None:
+    def __init__(self, machine: Machine, new_machine: Callable[[], Machine], *, checks_all: bool = False) -> None:
         self.states: dict[int, bytes] = {}
         self.failure: MachineError | None = None
+        self.skipped = 0
         self._machine = machine
         self._new_machine = new_machine
+        self._checks_all = checks_all
         self._adapter = adapter_in(machine)
         self._budget = Budget()
+        self._call_counts: dict[bytes, int] = {}  # by method
+        self.fingerprint = fingerprint_or_none(self._adapter)
+        self._state: bytes | None = None  # the result of `state_of`, until the state changes
+
+    def note_replacement(self) -> None:
+        """Call this if anything but `apply` has changed the machine."""
+        self.fingerprint = fingerprint_or_none(self._adapter)
+        self._state = None
 
     def users_object(self, machine: Machine) -> Any:
         """Return the instance of the user's class inside a copy of the state machine."""
@@ -72,34 +92,52 @@ class StateAudit:
 
     def apply(self, index: int, data: bytes) -> Any:
         machine, adapter = self._machine, self._adapter
-        copy = self._restored_copy()
-        before = None if copy is None else state_of(machine)
+        copy = self._copy_for(data)
         result = plain_answer(machine.apply(index, data))
         if adapter is None:
             if (state := self.sample_state(machine)) is not None:
                 self.states[index] = state
-        elif copy is not None and before is not None:
-            self._check_command(copy, index, data, unwrap_result(data, result), before)
+            else:
+                self.skipped += 1
+            return result
+        response = unwrap_result(data, result)
+        before = self._update_fingerprint()
+        if adapter.is_rejection(response) and (change := fingerprint_difference(adapter, self.fingerprint, before)):
+            self._fail(data, f"changed the state before it raised {result_text(machine, response)}: {change}")
+        if copy is not None:
+            self._check_command(copy, index, data, response)
         return result
 
     def query(self, query: tuple[Any, ...]) -> Any:
-        result = plain_answer(self._machine.query(query))
-        if (copy := self._restored_copy()) is not None:
+        copy = self._copy_for(query)
+        try:
+            result = plain_answer(self._machine.query(query))
+        finally:
+            before = self._update_fingerprint()
+            if change := fingerprint_difference(self._adapter, self.fingerprint, before):
+                self._fail(query, f"is a query, but it changed the state: {change}")
+        if copy is not None:
             self._check_result(query, lambda: plain_answer(copy.query(query)), result)
         return result
 
-    def _check_command(self, copy: Machine, index: int, data: bytes, result: Any, before: bytes) -> None:
+    def _update_fingerprint(self) -> bytes | None:
+        """Return the previous fingerprint."""
+        before, self.fingerprint = self.fingerprint, fingerprint_or_none(self._adapter)
+        if before is None or before != self.fingerprint:
+            self._state = None
+        return before
+
+    def _check_command(self, copy: Machine, index: int, data: bytes, result: Any) -> None:
         machine = self._machine
-        assert self._adapter is not None
         try:
-            after = self.states[index] = state_of(machine)
+            after = self._state = self.states[index] = self._state or state_of(machine)
         except USER_ERRORS as error:
             self._fail(data, f"left a state that can't be saved: {describe_error(error)}", error)
             return
-        if after != before and self._adapter.is_rejection(result):
-            difference = state_difference(machine, after, before)
-            self._fail(data, f"changed the state before it raised {result_text(machine, result)}: {difference}")
         self._check_result(data, lambda: unwrap_result(data, plain_answer(copy.apply(index, data))), result)
+        inner: Any = without_sessions(copy)
+        if self.fingerprint is not None and fingerprint_or_none(inner) == self.fingerprint:
+            return
         if (copied := state_or_none(copy)) is not None and copied != after:
             difference = state_difference(machine, copied, after)
             self._fail_restart(data, f"has another effect after a restart from a snapshot: {difference}")
@@ -123,12 +161,28 @@ class StateAudit:
         difference = "" if copy is None else type_difference(type(state).__name__, self.users_object(copy), state)
         return difference and f"{difference}. "
 
-    def _restored_copy(self) -> Machine | None:
-        if self._adapter is None or not self._budget.allows_check():
+    def _copy_for(self, request: bytes | tuple[Any, ...]) -> Machine | None:
+        """Return a restored copy to repeat a request on, if it's due for that check."""
+        if self._adapter is None:
             return None
-        copy = self._new_machine()
+        if self._checks_all or self._budget.allows_check() or self._is_overdue(request):
+            return self._restored_copy()
+        self.skipped += 1
+        return None
+
+    def _is_overdue(self, request: bytes | tuple[Any, ...]) -> bool:
+        """Select each method's first, second, fourth, and so on, of the calls that exceed the budget."""
+        call = unwrap_command(request) if isinstance(request, bytes) else str(request[-1]).encode(errors="replace")
+        method = (call or b"").partition(b" ")[0]
+        count = self._call_counts[method] = self._call_counts.get(method, 0) + 1
+        return count & (count - 1) == 0
+
+    def _restored_copy(self) -> Machine | None:
+        machine, copy = self._machine, self._new_machine()
         try:
-            run_to_completion(copy.restore([self._budget.spend(b"".join(self._machine.snapshot()))]))
+            has_sessions = without_sessions(machine) is not machine
+            snapshot = b"".join(machine.snapshot()) if has_sessions or self._state is None else self._state
+            run_to_completion(copy.restore([self._budget.spend(snapshot)]))
         except USER_ERRORS as error:
             message = f"the state can't be saved and restored: {describe_error(error)}"
             self.failure = self.failure or MachineError(message, error)

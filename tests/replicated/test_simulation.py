@@ -1,5 +1,7 @@
 """A replicated class runs in every kind of simulation, and a failure points to its method."""
 
+from functools import partial
+
 import pytest
 from hypothesis import Phase, settings
 from hypothesis.stateful import run_state_machine_as_test
@@ -15,6 +17,7 @@ from raftsim.server.node import Node
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import Command
 from raftsim.sim.disk import DiskModel
+from raftsim.sim.reference_machine import LARGE_STATE
 from raftsim.sim.world import World
 from raftsim.testing import ClusterStateMachine, on_every_replica, simulate
 from tests.depth import scaled
@@ -96,15 +99,44 @@ def test_derived_calls_find_a_bug(bank, message, tmp_path):
         )
 
 
-@pytest.mark.parametrize(("machine", "reason"), [(Bank, "browser"), (type("Local", (Bank,), {}), "top level")])
-def test_a_skipped_replay_is_noted(machine, reason, monkeypatch):
+def test_a_skipped_replay_is_noted(monkeypatch):
     lines = []
-    cluster = Cluster.simulated(0, lines.append, machine=machine)
+    cluster = Cluster.simulated(0, lines.append, machine=Bank)
     cluster.send(Call(Bank.transfer, "alice", "bob", 1), within=5).unwrap()
     with monkeypatch.context() as patch:
         patch.setattr("sys.platform", "emscripten")
         cluster.finish()
-    assert reason in lines[-1].text
+    assert "browser" in lines[-1].text
+
+
+def local_class():
+    class Local(banks.ReadsYear):
+        pass
+
+    return Local
+
+
+@pytest.mark.parametrize("machine", [lambda: banks.ReadsYear({"zoë": 1}), partial(banks.ReadsYear, {}), local_class()])
+def test_any_factory_is_replayed(machine):
+    with pytest.raises(InvariantBroken, match="two processes differ"), Cluster.simulated(machine=machine) as cluster:
+        cluster.send(Call(banks.ReadsYear.year, 0), within=5)
+
+
+@pytest.mark.parametrize(
+    ("machine", "call", "message"),
+    [
+        (banks.RejectsLate, Call(Bank.transfer, "1", "nobody", 1), "changed the state before it raised"),
+        (banks.WritingQuery, Call(Bank.balance, "nobody"), "changed the state"),
+        (banks.HiddenState, Call(banks.HiddenState.receipt), "after a restart"),
+    ],
+)
+def test_a_large_state_is_checked(machine, call, message):
+    cluster = Cluster.simulated(machine=lambda: machine(dict.fromkeys(map(str, range(5000)), 100)))
+    for _ in range(15):
+        cluster.send(Call(Bank.transfer, "1", "2", 1), within=5).unwrap()
+    assert LARGE_STATE in cluster._context.target.reference.skipped_checks()
+    with pytest.raises(InvariantBroken, match=message):
+        [cluster.send(call), cluster.send(call)]
 
 
 def test_a_result_of_another_type_keeps_the_outcome():

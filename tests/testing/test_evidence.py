@@ -2,6 +2,7 @@
 
 import re
 import warnings
+from threading import Lock
 
 import pytest
 from hypothesis import Phase, assume, given, settings
@@ -138,7 +139,7 @@ def test_exception_in_a_query_is_a_note(tier):
 
 def test_skipped_replay_is_a_note():
     class LocalBank(Bank):
-        pass
+        LOCK = Lock()  # It can't be pickled.
 
     [note] = run(with_rule(lambda cluster: cluster.call(Bank.transfer, "bob", "c", 1), machine=LocalBank))[2:]
     assert "hash seed wasn't checked" in note

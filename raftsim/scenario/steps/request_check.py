@@ -6,6 +6,7 @@ from raftsim.check import UNKNOWN, VIOLATED
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY
 from raftsim.scenario.model.history_check import check_periods, checkable_history, has_unexplained_value, outdated_read
 from raftsim.scenario.steps.run_context import RunContext
+from raftsim.sim.reference_machine import LARGE_STATE
 
 
 def check_hash_seeds(context: RunContext) -> None:
@@ -21,6 +22,8 @@ def check_requests(context: RunContext) -> None:
     if (reference := context.target.reference) is not None:
         for note in reference.refusals.values():
             context.say(f"warning: {note}")
+        if note := reference.skipped_checks().get(LARGE_STATE, ""):
+            context.say(note)
     if context.target.samples is not None:
         check_hash_seeds(context)
         return  # The simulator has already compared a custom state machine's responses with a reference machine's.
