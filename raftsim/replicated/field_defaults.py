@@ -10,19 +10,17 @@ keeps the last value of a repeated key. So the record's first map repeats its fi
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import MISSING, Field, fields, is_dataclass
 from decimal import Decimal
 from functools import lru_cache
 from inspect import iscode
 from types import FunctionType
-from typing import Any, Final, get_args, get_origin
+from typing import Any, Final, get_origin
 
 import msgpack
 
 from raftsim.machine.user_errors import USER_ERRORS
-from raftsim.replicated.hints import hints_of, unaliased
 from raftsim.replicated.values import codec_of, pack, to_builtins, unpack
 
 # The packed defaults by field, for each dataclass. Versions can rename a class, so its key is its field names.
@@ -97,30 +95,15 @@ def _drop(stored: Any, kept: Any, table: _Table) -> None:
 @lru_cache(maxsize=1024)
 def _packed_table(hint: Any) -> bytes:
     table: _Table = {}
-    for cls in _dataclasses_in(hint, set()):
+    for shape in codec_of(hint).shape.reachable:
         packed = {}
-        for name, default in defaults_of(cls, is_state=False).items():
+        for name, default in defaults_of(shape.cls, is_state=False).items() if is_dataclass(shape.cls) else ():
             with suppress(TypeError, ValueError):
-                packed[name] = pack(codec_of(hints_of(cls)[name]).to_plain(default))
-        names = tuple(field.name for field in fields(cls))
-        shared = table.get(names, packed)  # Two classes can have the same fields with different defaults.
-        table[names] = {name: default for name, default in packed.items() if shared.get(name) == default}
+                packed[name] = pack(codec_of(shape.part_at(name).hint).to_plain(default))
+        shared = table.get(shape.names, packed)  # Two classes can have the same fields with different defaults.
+        table[shape.names] = {name: default for name, default in packed.items() if shared.get(name) == default}
     rows = [row for row in table.items() if row[1]]
     return pack(rows) if rows else b""
-
-
-def _dataclasses_in(hint: Any, seen: set[int]) -> Iterator[type]:
-    hint = unaliased(hint)
-    cls, inner = get_origin(hint) or hint, list(get_args(hint))
-    if isinstance(cls, type) and id(cls) not in seen:
-        seen.add(id(cls))
-        if is_dataclass(cls):
-            yield cls
-            inner += [hints_of(cls)[field.name] for field in fields(cls)]
-        elif issubclass(cls, tuple | dict):  # a NamedTuple or a TypedDict
-            inner += hints_of(cls).values()
-    for part in inner:
-        yield from _dataclasses_in(part, seen)
 
 
 def _table_in(record: bytes) -> _Table:

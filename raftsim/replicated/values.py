@@ -6,9 +6,11 @@ Dicts keep their order, because commands can observe it. Sets are sorted, becaus
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import MISSING, fields, is_dataclass
 from functools import lru_cache, partial
+from itertools import repeat
+from operator import contains
 from typing import Any, Final, get_origin
 
 import msgpack
@@ -45,7 +47,8 @@ class Codec:
         error to lose a field, as happens to an instance of a subclass.
         """
         normalized = _convert(given, self.hint)
-        plain = to_plain(normalized) if self._may_have_sets else to_builtins(normalized)
+        needs_walk = self._may_have_sets or _has_unset_fields(self.shape, [normalized])
+        plain = to_plain(normalized) if needs_walk else to_builtins(normalized)
         if exactly and self.shape.has_records:
             require_all_keys(given, plain)
         return plain
@@ -63,6 +66,17 @@ class Codec:
 
 
 codec_of: Final = lru_cache(maxsize=1024)(Codec)
+
+
+def _has_unset_fields(shape: Shape, values: Iterable[Any]) -> bool:
+    """Return whether a dataclass leaves a field to its class's default, which makes `to_builtins` omit the field."""
+    if not shape.has_records or not (values := list(values)):
+        return False
+    if isinstance(shape.info, types.DataclassType) and hasattr(values[0], "__dict__"):
+        attributes = list(map(vars, values))
+        if not all(all(map(contains, attributes, repeat(name))) for name in shape.names if hasattr(shape.cls, name)):
+            return True
+    return any(_has_unset_fields(part, column) for part, _, column in shape.columns(values))
 
 
 def to_plain(value: Any) -> Any:

@@ -98,6 +98,12 @@ def test_a_used_field_prevents_a_rollback(place, hint, default, value):
         restored(old, saved(new))
 
 
+@pytest.mark.parametrize("place", PLACES)
+def test_a_field_that_an_old_snapshot_lacked_is_in_the_next_one(place):
+    new, old = PLACES[place](str, "", "")
+    assert saved(restored(new, saved(old))) == saved(new)
+
+
 def test_one_item_that_uses_a_field_prevents_a_rollback():
     new, old = PLACES["many items"](int, 0, 0)
     new.value[-2].added = 1
