@@ -3,7 +3,7 @@
 | Failure in                 | Consequence                                                        |
 |----------------------------|--------------------------------------------------------------------|
 | `check_command`, `query`   | The request is refused.                                            |
-| `snapshot`                 | The snapshot is skipped, and the log is kept.                      |
+| `snapshot`, or its check   | The snapshot is skipped, and the log is kept.                      |
 | a result's encoding        | The client gets the true outcome, without the result.              |
 | `replace`, with ValueError | The operator's restore is refused.                                 |
 | anything else              | The server stops, because its state may differ from other servers. |
@@ -11,13 +11,23 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from copy import deepcopy
 from functools import partial
 from typing import Any
 
 from raftsim.machine.acl_records import Views
-from raftsim.machine.base import InvalidRequest, Machine, Slices, UnreadableState, require_slices
+from raftsim.machine.base import (
+    InvalidRequest,
+    Machine,
+    Slices,
+    SnapshotCheck,
+    UnreadableState,
+    decoding_ahead,
+    read_back_check,
+    require_slices,
+)
 from raftsim.machine.results import Unsendable, sendable
 from raftsim.machine.user_errors import USER_ERRORS, MachineError, describe_error
 from raftsim.machine.variable_table import VariableList
@@ -36,6 +46,8 @@ class Boundary:
         self._machine = machine
         self._on_error: OnError = on_error or (lambda _: None)
         self._copies_results = copies_results
+        self._read_back = read_back_check(machine)
+        self._decode_ahead = decoding_ahead(machine)
 
     def check_command(self, data: bytes) -> int | None:
         try:
@@ -43,6 +55,15 @@ class Boundary:
         except BaseException as error:  # noqa: BLE001 - `_refusal` passes interrupts on
             raise self._refusal("check_command", error) from None
         return protocol if isinstance(protocol, int) else None
+
+    def decode_ahead(self, request: bytes | tuple[Any, ...], *, is_committed: bool) -> Slices[None]:
+        """See `DecodeAhead`. It leaves a committed command's failure to `apply`, which stops the server."""
+        try:
+            if self._decode_ahead is not None:
+                yield from self._decode_ahead(request, is_committed=is_committed)
+        except USER_ERRORS as error:
+            if not is_committed:
+                raise self._refusal("decoding the arguments", error) from None
 
     def query(self, query: tuple[Any, ...]) -> Any:
         try:
@@ -74,7 +95,7 @@ class Boundary:
             parts = self._machine.snapshot()
         except USER_ERRORS as error:
             parts = _raising(error)
-        return self._checked_parts(parts)
+        return self._checked_parts(parts if self._read_back is None else _read_back(parts, self._read_back))
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
         return _load("restore", self._machine.restore, state)
@@ -112,6 +133,21 @@ def stop_at(problem: str, cause: Exception | str) -> UnreadableState:
     return UnreadableState(
         f"{problem}: {cause}. The data is intact, so fix or upgrade the state machine, and restart this server"
     )
+
+
+def _read_back(parts: Iterable[bytes], check: SnapshotCheck) -> Iterator[bytes]:
+    """Pass a snapshot on as `check` reads it. If it can't be restored, this raises instead of ending."""
+    unsent: deque[bytes] = deque()
+
+    def recorded() -> Iterator[bytes]:
+        for part in parts:
+            unsent.append(part)
+            yield part
+
+    for _ in check(recorded()):
+        while unsent:
+            yield unsent.popleft()
+    yield from unsent
 
 
 def _raising(error: BaseException) -> Iterator[bytes]:

@@ -34,6 +34,9 @@ class Adapter(Protocol):
     def is_rejection(self, result: object) -> bool:
         """Return whether a result stands for a declared exception."""
 
+    def watch_rejections(self, report: Callable[[str], None]) -> None:
+        """From now on, describe to `report` each declared exception that wouldn't reach a caller as it was."""
+
     def show_result(self, result: object) -> str:
         """Format a result for a person."""
 

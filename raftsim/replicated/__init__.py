@@ -8,8 +8,10 @@ they're loaded when a class is first used.
 - `shapes.py` describes each type hint, with `hints.py` and the ranges in `scalars.py`. The server's checks and the
   tests' arguments both come from that description.
 - `values.py` converts between typed values and plain data.
-- `arguments.py` decodes and checks arguments, and `json_cursor.py` splits large ones.
+- `arguments.py` decodes and checks arguments, `json_cursor.py` splits large ones, and `decoded_calls.py` keeps them
+  until they're used.
 - `snapshot_format.py` splits a state into records, and `capture.py` copies them before the state changes.
+  `snapshot_reader.py` restores and checks them.
 - `examples.py` derives arguments from the values in `choices.py`, and `extremes.py` explains the extreme ones.
 
 A server only knows the `Machine` protocol. `machine/plain_class.py` lets other code apply the adapter without importing

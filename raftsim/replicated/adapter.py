@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
 from raftsim.machine.base import InvalidRequest, Slices, run_to_completion
 from raftsim.machine.user_errors import USER_ERRORS, describe_error
 from raftsim.replicated import methods
 from raftsim.replicated.capture import Capture
+from raftsim.replicated.decoded_calls import DecodedCalls
 from raftsim.replicated.examples import sample_requests
 from raftsim.replicated.fingerprint import fingerprint, read_fingerprint
 from raftsim.replicated.methods import QUERY, Method
+from raftsim.replicated.rejections import lost_in_transit
 from raftsim.replicated.schema import methods_of
-from raftsim.replicated.snapshot_format import SnapshotReader
+from raftsim.replicated.snapshot_reader import SnapshotReader
 from raftsim.replicated.values import codec_of, to_plain
 
 _SHOWN_BYTES: Final = 200
@@ -27,6 +29,8 @@ class ClassAdapter:
         self._class = state.__class__
         self._methods = {name.encode(): method for name, method in methods_of(self._class).items()}
         self._capture: Capture | None = None  # the snapshot of the current state, if one has been requested
+        self._decoded = DecodedCalls()
+        self._report_loss: Callable[[str], None] | None = None
 
     @property
     def sample_requests(self) -> list[bytes | tuple[Any, ...]]:
@@ -36,15 +40,24 @@ class ClassAdapter:
         return sample_requests(self.state)
 
     def check_command(self, data: bytes) -> None:
-        method, arguments = self._parse(data)
-        method.decode_arguments(arguments)
+        if not self._decoded.has(data, is_committed=False):
+            method, arguments = self._parse(data)
+            self._decoded.add(data, method.decode_arguments(arguments), is_committed=False)
+
+    def decode_ahead(self, request: bytes | tuple[Any, ...], *, is_committed: bool) -> Slices[None]:
+        """See `machine.base.DecodeAhead`."""
+        call = _call_in(request)
+        if call is not None and not self._decoded.has(call, is_committed=is_committed):
+            method, encoded = self._parse(request)
+            arguments = yield from method.decoder.decode_in_slices(encoded, is_committed=is_committed)
+            self._decoded.add(call, arguments, is_committed=is_committed)
 
     def apply(self, _index: int, data: bytes) -> Any:
         method, arguments = self._parse(data)
         if self._capture is not None:
             self._capture.finish()
             self._capture = None
-        return method.run(self.state, arguments)
+        return self._run(method, data, arguments)
 
     def prepare_to_apply(self) -> bool:
         """See `machine.base.apply_preparation`."""
@@ -55,7 +68,13 @@ class ClassAdapter:
 
     def query(self, query: tuple[Any, ...]) -> Any:
         method, arguments = self._parse(query)
-        return method.run(self.state, arguments)
+        return self._run(method, _call_in(query), arguments)
+
+    def _run(self, method: Method, call: bytes | None, encoded: bytes) -> Any:
+        arguments = self._decoded.take(call)
+        if arguments is None:
+            arguments = method.decoder.decode(encoded, is_committed=method.is_command)
+        return method.run(self.state, arguments, self._check_rejection)
 
     def snapshot(self) -> Iterator[bytes]:
         if self._capture is None or self._capture.is_complete:
@@ -80,35 +99,32 @@ class ClassAdapter:
 
     def check_class_snapshot(self, state: Iterable[bytes]) -> Slices[None]:
         """See `machine.base.snapshot_check`."""
-        return ClassAdapter(self.state).restore(state)
+        yield from self._read(SnapshotReader(state), keeps=False)
 
     def _load(self, reader: SnapshotReader) -> Slices[None]:
-        try:
-            self.state = yield from self._read(reader)
-        except (ValueError, MemoryError):
-            raise
-        except USER_ERRORS as error:
-            raise ValueError(describe_error(error)) from error
+        self.state = yield from self._read(reader, keeps=True)
         self._capture = None
 
-    def _read(self, reader: SnapshotReader) -> Slices[Any]:
+    def _read(self, reader: SnapshotReader, *, keeps: bool) -> Slices[Any]:
         cls = self._class
-        if reader.version == cls.state_version:
-            return (yield from reader.read(cls))
         if reader.version > cls.state_version:
             raise ValueError(
                 f"the snapshot has state_version {reader.version}, but {cls.__name__} only has {cls.state_version}"
             )
-        fields = yield from reader.read(Any)
-        return codec_of(cls).from_plain_exactly(to_plain(cls.upgrade_state(reader.version, fields)))
+        try:
+            if reader.version == cls.state_version or not _has_upgrade(cls):
+                return (yield from reader.read(cls, keeps=keeps))
+            fields = yield from reader.read(dict[str, Any])
+            return codec_of(cls).from_plain_exactly(to_plain(cls.upgrade_state(reader.version, fields)))
+        except (ValueError, MemoryError):
+            raise
+        except USER_ERRORS as error:
+            raise ValueError(describe_error(error)) from error
 
     def _parse(self, request: bytes | tuple[Any, ...]) -> tuple[Method, bytes]:
         """Return a request's method and encoded arguments. Raises InvalidRequest."""
-        if isinstance(request, bytes):
-            data, is_command = request, True
-        elif len(request) == 2 and request[0] == QUERY and isinstance(request[1], str):
-            data, is_command = request[1].encode(errors="surrogatepass"), False
-        else:
+        data, is_command = _call_in(request), isinstance(request, bytes)
+        if data is None:
             raise InvalidRequest(f"this cluster runs {self._class.__name__}, and only accepts calls to its methods")
         name, _, arguments = data.partition(b" ")
         method = self._methods.get(name)
@@ -130,6 +146,13 @@ class ClassAdapter:
     def is_rejection(self, result: object) -> bool:
         return methods.is_rejection(result)
 
+    def watch_rejections(self, report: Callable[[str], None]) -> None:
+        self._report_loss = report
+
+    def _check_rejection(self, error: Exception) -> None:
+        if self._report_loss is not None and (loss := lost_in_transit(error)):
+            self._report_loss(loss)
+
     def show_result(self, result: object) -> str:
         return methods.show_response(result)
 
@@ -142,3 +165,18 @@ class ClassAdapter:
     def read_snapshot(self, snapshot: bytes) -> dict[str, Any]:
         fields: dict[str, Any] = run_to_completion(SnapshotReader([snapshot]).read(Any))
         return fields
+
+
+def _call_in(request: bytes | tuple[Any, ...]) -> bytes | None:
+    """Return a request's method name and arguments, or None if it's a query of another kind."""
+    match request:
+        case bytes():
+            return request
+        case (kind, str(call)) if kind == QUERY:
+            return call.encode(errors="surrogatepass")
+    return None
+
+
+def _has_upgrade(cls: type) -> bool:
+    """Return whether `upgrade_state` overrides the base class's, which changes nothing."""
+    return sum("upgrade_state" in vars(base) for base in cls.__mro__) > 1

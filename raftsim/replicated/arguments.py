@@ -120,7 +120,7 @@ class _SlicedReader:
 
     def _value(self, declared: Shape, path: str) -> Slices[Any]:
         container = self._cursor.container()
-        shape = container and declared.stored_as(container)
+        shape = None if container is None else declared.stored_as(container)
         if shape is None:
             return self._decode((yield from self._cursor.value()), declared, path)
         if shape.form in (Form.RECORD, Form.TUPLE):

@@ -99,12 +99,14 @@ class Method:
         """Return new objects for the arguments. Raises InvalidRequest."""
         return self.decoder.decode(data, is_committed=False)
 
-    def run(self, state: object, data: bytes) -> bytes | Unsendable:
-        """Call the method with encoded arguments, and return the response."""
-        arguments = self.decoder.decode(data, is_committed=self.is_command)
+    def run(
+        self, state: object, arguments: dict[str, Any], on_rejection: Callable[[Exception], object]
+    ) -> bytes | Unsendable:
+        """Call the method, and return the response."""
         try:
             result = self.function(state, **arguments)
         except self._raises as error:
+            on_rejection(error)
             return _REJECTED + pack_rejection(error)
         except InvalidRequest as error:
             if self.is_command:  # The server would take it for an entry that this class doesn't know.

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import fields, is_dataclass
 from typing import Any
 
+from raftsim.machine.differences import type_difference
 from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.hints import hints_of
-from raftsim.replicated.values import codec_of, pack, to_plain, unpack
+from raftsim.replicated.values import SCALARS, codec_of, pack, to_plain, unpack
 
 
 def pack_rejection(error: Exception) -> bytes:
     """Encode an exception's class names, arguments, and attributes. A value that can't be stored becomes None."""
     names = [kind.__name__ for kind in type(error).__mro__ if issubclass(kind, Exception)]
-    attributes = {name: _storable(value) for name, value in getattr(error, "__dict__", {}).items()}
+    attributes = {name: _storable(value) for name, value in _attributes(error).items()}
     return pack((names, [_storable(argument) for argument in error.args], attributes))
 
 
@@ -27,12 +29,16 @@ def unpack_rejection(data: bytes, declared: tuple[type[Exception], ...]) -> Exce
     kind = next((known[name] for name in names if name in known), None)
     if kind is None:
         return RuntimeError(f"the call was rejected with {show_rejection(data)}")
+    if isinstance(typed := _typed(kind, "args", arguments), tuple):
+        arguments = typed
     error = kind.__new__(kind, *arguments)  # A custom `__init__` may take other parameters than `args`.
     object.__setattr__(error, "args", tuple(arguments))
+    slots = _slots(kind)
     for name, value in attributes.items():
-        with suppress(TypeError, ValueError):
-            value = codec_of(hints_of(kind).get(name, Any)).from_plain(value)
-        vars(error)[name] = value
+        if name in slots:
+            object.__setattr__(error, name, _typed(kind, name, value))
+        else:
+            vars(error)[name] = _typed(kind, name, value)
     return error
 
 
@@ -41,11 +47,107 @@ def show_rejection(data: bytes) -> str:
     return f"{names[0]}({', '.join(map(repr, arguments))})"
 
 
+def lost_in_transit(error: Exception) -> str:
+    """Describe the first value that a caller wouldn't get back as it was, and how to fix that. Return "" if none."""
+    kind, attributes = type(error), _attributes(error)
+    if SCALARS.issuperset(map(type, (*error.args, *attributes.values()))) and not _has_hints(kind):
+        return ""  # This is the usual case, and tests check every call.
+    received = unpack_rejection(pack_rejection(error), (kind,))
+    for name, value in attributes.items():
+        if not _survives(value, copy := _attributes(received)[name], is_annotated=_hint(kind, name) is not Any):
+            return _advice(kind, name, value, copy)
+    for value, copy in zip(error.args, received.args, strict=True):
+        # Python also puts the constructor's parameters in `args`, but a caller reads them from the attributes.
+        is_duplicate = any(value is attribute for attribute in attributes.values())
+        if not (is_duplicate or _survives(value, copy, is_annotated=_hint(kind, "args") is not Any)):
+            return _advice(kind, "args", error.args, received.args)
+    return ""
+
+
+def _survives(value: object, copy: object, *, is_annotated: bool) -> bool:
+    if isinstance(value, Exception):
+        return True  # No type hint could keep it, so it's sent as its message.
+    try:
+        if is_annotated and value == copy:  # 0 may arrive as 0.0.
+            return True
+        if type_difference("", copy, value):
+            return False
+        # NaN, or a dataclass without `__eq__`, isn't even equal to an exact copy.
+        is_same = pack(to_plain(value)) == pack(to_plain(copy)) if is_annotated else repr(value) == repr(copy)
+        return is_same or value == copy
+    except USER_ERRORS:
+        return False
+
+
+def _advice(kind: type[Exception], name: str, value: object, copy: object) -> str:
+    loss = f"the caller would get {kind.__name__}.{name} as {copy!r:.100} instead of {value!r:.100}"
+    if not all(map(_is_storable, value if name == "args" and isinstance(value, tuple) else [value])):
+        return f"{loss}. That value can't be sent, so use a string, a dataclass, or another supported type"
+    annotation = f"`{name}: {_hint_text(value)}`"
+    if kind.__module__ == "builtins":
+        return f"{loss}. Pass only strings and numbers, or raise your own subclass with the annotation {annotation}"
+    try:
+        is_annotated = name in hints_of(kind)
+    except TypeError as error:
+        return f"{loss}. The class's annotations can't be resolved: {error}"
+    fix = "Change the annotation to" if is_annotated else "Add the annotation"
+    alternative = ", or pass only strings and numbers" if name == "args" else ""
+    return f"{loss}. {fix} {annotation} in the body of the class {kind.__name__}{alternative}"
+
+
+def _hint_text(value: object) -> str:
+    name = type(value).__name__
+    if value is None:
+        return "None"
+    if type(value) is tuple and value:
+        return f"tuple[{', '.join(map(_hint_text, value))}]"
+    if isinstance(value, dict) and value:
+        return f"dict[{_union_text(value)}, {_union_text(value.values())}]"
+    if name in ("list", "set", "frozenset", "deque") and value:
+        return f"{name}[{_union_text(value)}]"
+    return name
+
+
+def _union_text(values: Any) -> str:
+    return " | ".join(sorted(set(map(_hint_text, values))))
+
+
+def _attributes(error: Exception) -> dict[str, Any]:
+    slots = {name: getattr(error, name) for name in _slots(type(error)) if hasattr(error, name)}
+    return vars(error) | slots
+
+
+def _slots(kind: type) -> list[str]:
+    """Return the fields of an exception that's a dataclass with `slots=True`."""
+    return [field.name for field in fields(kind)] if is_dataclass(kind) and "__slots__" in vars(kind) else []
+
+
+def _has_hints(kind: type) -> bool:
+    return any(getattr(base, "__annotations__", None) for base in kind.__mro__)
+
+
+def _hint(kind: type, name: str) -> Any:
+    try:
+        return hints_of(kind).get(name, Any)
+    except TypeError:
+        return Any
+
+
+def _typed(kind: type, name: str, plain: Any) -> Any:
+    with suppress(TypeError, ValueError):
+        return codec_of(_hint(kind, name)).from_plain(plain)
+    return plain
+
+
 def _storable(value: object) -> Any:
     try:
         return unpack(pack(str(value) if isinstance(value, Exception) else to_plain(value)))
     except USER_ERRORS:
         return None
+
+
+def _is_storable(value: object) -> bool:
+    return value is None or _storable(value) is not None
 
 
 def _subclasses(base: type[Exception]) -> Iterator[type[Exception]]:

@@ -168,7 +168,7 @@ class Shape:
         if self.form is Form.TUPLE:
             if key >= len(self.parts):
                 raise ValueError(f"expected {len(self.parts)} items, but got more")
-            return self.parts[key]
+            return self.parts[int(key)]
         return self.parts[-1] if self.parts else self
 
 

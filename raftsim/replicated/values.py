@@ -83,7 +83,7 @@ def to_plain(value: Any) -> Any:
     """Return any supported value as plain data, without validating it."""
     if type(value) in SCALARS:
         return value
-    if (names := _field_names(type(value))) is not None:
+    if (names := _field_names(value.__class__)) is not None:
         return {name: to_plain(getattr(value, name)) for name in names}
     if isinstance(value, dict):
         return {to_builtins(key): to_plain(item) for key, item in value.items()}

@@ -6,7 +6,8 @@ subject:
 
 - requests: `requests.py` and `result_types.py` define them, and `request_router.py` routes them, using
   `pending_requests.py`, `leader_forwarding.py`, `read_requests.py`, `catch_up.py`, `session_binding.py`, and
-  `membership_requests.py`. `acl_replay.py` checks a token while there's no leader.
+  `membership_requests.py`. `acl_replay.py` checks a token while there's no leader, and `large_requests.py` decodes a
+  plain class's large calls.
 - forming a cluster: `discovery.py`, `discovery_view.py`, `found_members.py`, `planned_discovery.py`, `cluster_id.py`,
   `history.py`, `regions.py`
 - peers: `peer_messages.py`, `peer_links.py`, `roster.py`, `failure_detector.py`, `rolling_upgrades.py`,

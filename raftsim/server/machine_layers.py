@@ -16,10 +16,12 @@ from collections.abc import Callable
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.autopilot_config import WithAutopilot
 from raftsim.machine.base import (
+    DecodeAhead,
     Listener,
     Machine,
     SnapshotCheck,
     apply_preparation,
+    decoding_ahead,
     lease_keeping,
     leasing,
     snapshot_check,
@@ -56,6 +58,9 @@ class MachineLayers:
         self.check_class_snapshot: SnapshotCheck | None = snapshot_check(machine)
 
         self.boundary = None if self.is_standard else Boundary(machine, on_error, copies_results=copies_results)
+        self.decode_ahead: DecodeAhead | None = None
+        if self.boundary is not None and decoding_ahead(machine) is not None:
+            self.decode_ahead = self.boundary.decode_ahead
         self.autopilot = WithAutopilot(machine if self.boundary is None else self.boundary)
         self.acl = WithAcl(self.autopilot)
         if listener is not None:

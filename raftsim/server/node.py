@@ -37,6 +37,7 @@ from raftsim.server.catch_up import CatchUp
 from raftsim.server.compaction import Compaction
 from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.joining import Standing
+from raftsim.server.large_requests import EntryDecoding
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.leader_duties import LeaderDuties
 from raftsim.server.machine_layers import MachineLayers
@@ -119,6 +120,8 @@ class Node:
         self.far_behind = FAR_BEHIND_ENTRIES
         self.catch_up = CatchUp(raft, restored.commit)
         self.restore_buffer = RestoreBuffer(self.continuity)
+        decode_ahead = self.layers.decode_ahead
+        self.entry_decoding = None if decode_ahead is None else EntryDecoding(decode_ahead)
         self.snapshot_restore = SnapshotRestore(self.continuity, disk)
         self.compaction = Compaction(raft, self.continuity, self.restore_buffer, disk, node_settings)
 
@@ -282,6 +285,7 @@ class Node:
             self.duties.tick(now)
         if self.applied_index < self.apply_to and raft.restore is None:
             self._advance()  # continue the last turn's work, unless a new snapshot supersedes it
+        router.decode_next()
         # Read the clock again. A client that just got a response may have sent a new read, and the lease check for that
         # read must use a later time.
         output = raft.drain(clock.now())
@@ -386,6 +390,9 @@ class Node:
             if entry.kind == RESTORE_STEP and not self.restore_buffer.advance(index, entry):
                 hi = index - 1  # the step continues in later turns
                 break
+            if self.entry_decoding is not None and not self.entry_decoding.advance(index, entry):
+                hi = index - 1
+                break
             if self.observer is not None:
                 self.observer(APPLY, (index, entry))
             self.applied_index = index
@@ -414,6 +421,8 @@ class Node:
     def _start_restore(self, meta: SnapshotMeta) -> None:
         self.apply_to = max(self.apply_to, meta.index)
         self.restore_buffer.forget()
+        if self.entry_decoding is not None:
+            self.entry_decoding.forget()
         self.snapshot_restore.begin(meta)
         self._restore(meta)  # opens the file now, before a newer snapshot can replace it
 
@@ -450,6 +459,7 @@ class Node:
             detector=detector,
             catch_up=self.catch_up,
             session_binding=SessionBinding(self.raft, self.continuity, detector.roster.known, history_id, cluster_id),
+            decode_ahead=self.layers.decode_ahead,
         )
 
     def _read_status(self, request: requests.ReadStatus) -> Outcome:

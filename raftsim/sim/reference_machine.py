@@ -17,7 +17,9 @@ from raftsim.machine.base import (
     Machine,
     Slices,
     apply_preparation,
+    decoding_ahead,
     leasing,
+    read_back_check,
     report_changes,
     require_slices,
     run_to_completion,
@@ -265,6 +267,8 @@ class ComparedMachine:
         self._machine = machine
         self.prepare_to_apply: Callable[[], bool] = apply_preparation(machine)
         self.check_class_snapshot = snapshot_check(machine)
+        self.read_back = read_back_check(machine)
+        self.decode_ahead = decoding_ahead(machine)
         self._leasing = leasing(machine)
         self._reference = reference
         self._name = name

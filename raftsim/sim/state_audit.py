@@ -74,6 +74,9 @@ class StateAudit:
         self._call_counts: dict[bytes, int] = {}  # by method
         self.fingerprint = fingerprint_or_none(self._adapter)
         self._state: bytes | None = None  # the result of `state_of`, until the state changes
+        self._losses: list[str] = []  # what a rejection wouldn't bring to its caller
+        if self._adapter is not None:
+            self._adapter.watch_rejections(self._losses.append)
 
     def note_replacement(self) -> None:
         """Call this if anything but `apply` has changed the machine."""
@@ -104,6 +107,7 @@ class StateAudit:
         before = self._update_fingerprint()
         if adapter.is_rejection(response) and (change := fingerprint_difference(adapter, self.fingerprint, before)):
             self._fail(data, f"changed the state before it raised {result_text(machine, response)}: {change}")
+        self._check_rejection(data)
         if copy is not None:
             self._check_command(copy, index, data, response)
         return result
@@ -116,9 +120,15 @@ class StateAudit:
             before = self._update_fingerprint()
             if change := fingerprint_difference(self._adapter, self.fingerprint, before):
                 self._fail(query, f"is a query, but it changed the state: {change}")
+        self._check_rejection(query)
         if copy is not None:
             self._check_result(query, lambda: plain_answer(copy.query(query)), result)
         return result
+
+    def _check_rejection(self, request: bytes | tuple[Any, ...]) -> None:
+        if self._losses:
+            self._fail(request, f"was rejected, but {self._losses[-1]}")
+            self._losses.clear()
 
     def _update_fingerprint(self) -> bytes | None:
         """Return the previous fingerprint."""
