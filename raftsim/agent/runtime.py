@@ -12,6 +12,7 @@ from raftsim.agent.observers import Handlers
 from raftsim.network.link_faults import LinkFaults
 from raftsim.network.time_slices import CpuClock
 from raftsim.network.worker_thread import NewWorker, Worker
+from raftsim.raft.raft import NewRaft
 from raftsim.server.storage.wal import WalSettings
 
 
@@ -27,3 +28,4 @@ class Runtime:
     rng: Random | None = None  # generates the election timeouts
     link_faults: LinkFaults | None = None
     filter_workers: bool = True  # whether regular expressions run in child processes
+    new_raft: NewRaft | None = None

@@ -273,6 +273,8 @@ class AgentHost(Host):
             filter_workers=False,
             link_faults=self.link_faults,
         )
+        if raft_factory := self._environment.raft_factory:
+            runtime = replace(runtime, new_raft=raft_factory(self.name, self._environment.subnet.timeline))
         dialer = Dialer(Resolver(self.lookup))
         machine = self._new_machine(config)
         if overrides := self.overrides:

@@ -16,6 +16,7 @@ from raftsim.agent_sim.tcp import Interface, Subnet
 from raftsim.network.resolver import Lookup
 from raftsim.sim.keyed_random import KeyedRandom
 from raftsim.sim.server_clock import SimClock
+from raftsim.sim.server_config import RaftFactory
 from raftsim.trace.events import ERROR
 
 MAX_PROCESSES: Final = 10_000  # Dead processes stay in memory until the run ends.
@@ -31,6 +32,7 @@ class Environment:
     subnet: Subnet
     dns: Dns
     recorder: Recorder
+    raft_factory: RaftFactory | None = None
     logs: LogRouter = field(default_factory=LogRouter)
     processes: list[Process] = field(default_factory=list)
 

@@ -30,7 +30,7 @@ from raftsim.server.faults.link_model import Link, NetworkModel
 from raftsim.server.status_types import ServerStatus
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.keyed_random import SLOT_S, KeyedRandom
-from raftsim.sim.server_config import Observer
+from raftsim.sim.server_config import Observer, RaftFactory
 from raftsim.sim.virtual_time import Timeline
 from raftsim.trace.events import PAUSE, RESUME
 from raftsim.virtual.cpython_internals import as_running_loop, asyncgen_hooks_restored
@@ -52,6 +52,7 @@ class AgentWorld:
     - With `hostnames`, servers and clients use names such as `n1.test` instead of IP addresses.
     - `slot_s` is how long a latency or an election timeout stays the same (see sim/keyed_random.py).
     - `observers` are called with every Event, in order. They must not call the world's methods.
+    - `raft_factory` substitutes a subclass of the protocol, such as the one that checks Raft's rules.
 
     The methods that advance time raise InvariantViolated if a checker fails or an exception escapes in any process.
     Client programs may call all other methods. `faults` injects and clears the faults in raftsim/faults. Link, clock,
@@ -70,6 +71,7 @@ class AgentWorld:
         down: Collection[str] = (),
         observers: Iterable[Observer] = (),
         slot_s: float = SLOT_S,
+        raft_factory: RaftFactory | None = None,
     ) -> None:
         names = [f"n{number + 1}" for number in range(servers)] if isinstance(servers, int) else list(servers)
         draws = KeyedRandom(seed, slot_s)
@@ -82,7 +84,7 @@ class AgentWorld:
         self.hosts: dict[str, Host] = {}
         self.servers: dict[str, AgentHost] = {}
         subnet = Subnet(self.timeline, self.links, self.recorder.add_to_digest)
-        self._environment = Environment(seed, draws, subnet, self.dns, self.recorder)
+        self._environment = Environment(seed, draws, subnet, self.dns, self.recorder, raft_factory)
         self._record_fault = self.recorder.record_fault
         self._free_ips = map(str, _SUBNET.hosts())
         self._initial_names = names

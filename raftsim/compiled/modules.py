@@ -64,6 +64,7 @@ _COMPILED: Final = (
     "storm/change_history.py",
     "storm/cluster_queries.py",
     "storm/confirmations.py",
+    "storm/raft_rules/*.py",
 )
 # Simulations spend almost no time in these modules, so compiling them would only make the build slower.
 _RARELY_USED: Final = {
@@ -107,6 +108,7 @@ _NOT_COMPILED: Final = {
     "sim/disk_faults.py": "its base class isn't compiled",
     "sim/keyed_random.py": "a compiled class can't inherit from `Random`",
     "check/violation.py": "a compiled class can't inherit from a built-in exception",
+    "storm/raft_rules/rule.py": "a compiled class can't inherit from a built-in exception",
 }
 # Compiled modules only import from these packages, whose types are baked into the native code.
 _NEEDED: Final = (

@@ -28,7 +28,7 @@ from raftsim.raft.output import (
     RolledBack,
     StoredChunk,
 )
-from raftsim.raft.raft import Raft
+from raftsim.raft.raft import NewRaft, Raft
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from raftsim.server import requests
@@ -93,6 +93,7 @@ class Node:
         listener: Listener | None = None,
         on_machine_error: OnError | None = None,
         copies_results: bool = False,
+        new_raft: NewRaft | None = None,
     ) -> None:
         self.info = info
         self.disk = disk
@@ -101,7 +102,7 @@ class Node:
         self.observer = observer
 
         # The protocol
-        raft = self.raft = Raft(info.id, restored, settings, rng, clock.now())
+        raft = self.raft = (new_raft or Raft)(info.id, restored, settings, rng, clock.now())
         self.durable_seq = 0
         # Each list comes with the sequence number of the write that it's waiting for, and when the wait began.
         self.messages_after_sync: deque[tuple[int, float, list[Message]]] = deque()

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from raftsim.machine.base import Listener, Machine
+from raftsim.raft.raft import NewRaft
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.disk import DiskModel
@@ -15,6 +16,7 @@ from raftsim.sim.virtual_time import Timeline
 from raftsim.trace.events import Event
 
 Observer = Callable[[Event], None]
+RaftFactory = Callable[[str, Timeline], NewRaft]  # is given a server's name
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,3 +35,4 @@ class ServerConfig:
     # Creates a listener for state machine changes, given a server name.
     listener: Callable[[str], Listener] | None = None
     draws: KeyedRandom | None = None  # None if draws are sequential
+    raft_factory: RaftFactory | None = None

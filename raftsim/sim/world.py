@@ -40,7 +40,7 @@ from raftsim.sim.host import Host
 from raftsim.sim.joining import Contacts
 from raftsim.sim.reference_machine import EQUAL_ANSWERS, Reference
 from raftsim.sim.sample_requests import Samples
-from raftsim.sim.server_config import Observer, ServerConfig
+from raftsim.sim.server_config import Observer, RaftFactory, ServerConfig
 from raftsim.sim.server_identities import Identity, Members
 from raftsim.sim.simulation import PendingOutcome, Simulation
 from raftsim.trace.events import FAULT, OUTCOME, REQUEST, SERVER_EVENTS
@@ -69,6 +69,7 @@ class World(Simulation[Host]):
     - `identities` maps server names to predefined IDs and addresses.
     - `slot_s` makes latencies, losses, and election timeouts depend on time slots of this length, instead of on earlier
       draws. One more request then rarely changes the rest of the run, but losses come in bursts.
+    - `raft_factory` substitutes a subclass of the protocol, such as the one that checks Raft's rules.
 
     Useful attributes include `names`, `ids` and `hosts` (both keyed by name), `network` and its counters, `cluster_id`,
     `checkers`, and `reference`. The last two may be None. `faults` injects and clears the faults in raftsim/faults.
@@ -98,6 +99,7 @@ class World(Simulation[Host]):
         listener: Callable[[str], Listener] | None = None,
         identities: Mapping[str, Identity] | None = None,
         slot_s: float | None = None,
+        raft_factory: RaftFactory | None = None,
     ) -> None:
         names = tuple(f"n{number + 1}" for number in range(nodes)) if isinstance(nodes, int) else tuple(nodes)
         self._members = Members(seed, raft_protocol, peer_protocol, identities)
@@ -137,6 +139,7 @@ class World(Simulation[Host]):
             cluster_id=self.cluster_id,
             listener=listener,
             draws=self.draws,
+            raft_factory=raft_factory,
         )
         for name in self.names:
             store = bootstrapped(self._genesis) if founded else self._new_store(name)

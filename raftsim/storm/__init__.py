@@ -2,8 +2,9 @@
 
 - `run_setup.py` and `setup_generator.py`: a cluster's settings, network, disks, and clients
 - `rounds.py`: generates faults and requests, using `fault_mix.py` and `fault_menu.py`
-- `rules.py`: checks for the causes of failures, in `election_rules.py`, `leader_rules.py`, and `storage_rules.py`
-- `all_rules.py`: enforces them in a scenario, along with `message_loops.py`
+- `raft_rules/`: checks Raft's rules after each of a server's inputs, in both tiers
+- `rules.py`: checks the causes of failures outside the protocol, in `leader_rules.py` and `storage_rules.py`
+- `all_rules.py`: enforces them in a scenario
 - `change_history.py`: when each membership change started, and whether its leader abandoned it
 - `confirmations.py`: which voters replied to the leader after a membership change was requested
 - `cluster_queries.py`: read-only queries about a simulated cluster

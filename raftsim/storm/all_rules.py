@@ -6,9 +6,8 @@ from typing import Final
 
 from raftsim.sim.world import World
 from raftsim.storm.change_history import ChangeHistory
-from raftsim.storm.election_rules import ElectionRules
 from raftsim.storm.leader_rules import LeaderRules
-from raftsim.storm.message_loops import MessageLoops
+from raftsim.storm.raft_rules.checked_raft import RaftRules
 from raftsim.storm.storage_rules import StorageRules
 from raftsim.trace.events import FAULT, Event
 
@@ -16,11 +15,17 @@ from raftsim.trace.events import FAULT, Event
 _UNSUPPORTED_FAULTS: Final = ("wipe", "recover", "readdress", "peer protocol", "slow apply")
 
 
-def enforce_rules(world: World) -> None:
-    """Treat a broken rule in a new world as a violation, until a fault invalidates the rules' assumptions."""
+def enforce_rules(world: World, raft_rules: RaftRules) -> None:
+    """Treat a broken rule in a new world as a violation. The world must use the `raft_factory` of `raft_rules`.
+
+    Those rules always apply. The others stop when a fault invalidates their assumptions.
+    """
+    raft_rules.on_violation = world.violations.append
+    if raft_rules.violation is not None:
+        world.violations.append(raft_rules.violation)
     counts = {kind: len(listeners) for kind, listeners in world.listeners.items()}
     history = ChangeHistory(world)
-    for rules in (ElectionRules(world, 0.0), LeaderRules(world, history), StorageRules(world), MessageLoops(world)):
+    for rules in (LeaderRules(world, history), StorageRules(world)):
         rules.on_violation = world.violations.append
     added = [(kind, listener) for kind, count in counts.items() for listener in world.listeners[kind][count:]]
 

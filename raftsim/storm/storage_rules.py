@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final
 
 from raftsim.raft.log import Log, SnapshotMeta
 from raftsim.raft.messages import Install, InstallReply
@@ -11,10 +10,9 @@ from raftsim.raft.progress import Progress
 from raftsim.server.storage.errors import StorageError
 from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.world import World
+from raftsim.storm.raft_rules.rule import COMPACT, FINISH_SNAPSHOT, STORAGE_RULES, STORED_LOG
 from raftsim.storm.rules import Rules
-from raftsim.trace.events import DELIVER, RESTORE, SEND, START, Event
-
-STORAGE_RULES: Final = "storage rules"
+from raftsim.trace.events import DELIVER, RESTORE, SEND, SNAPSHOT, START, Event
 
 
 @dataclass(frozen=True)
@@ -30,25 +28,35 @@ class StorageRules(Rules):
     def __init__(self, world: World) -> None:
         super().__init__(world, STORAGE_RULES)
         self._sending: dict[tuple[int, str], _Sending] = {}  # by term and follower ID
+        self._saved: dict[str, int] = {}  # each server's newest durable snapshot
+        world.listeners[SNAPSHOT].append(self._on_snapshot)
         world.listeners[SEND].append(self._on_send)
         world.listeners[DELIVER].append(self._on_deliver)
         world.listeners[START].append(self._on_start)
         world.listeners[RESTORE].append(self._on_restore)
 
+    def _on_snapshot(self, event: Event) -> None:
+        server, saved = event.node, self._saved.get(event.node, 0)
+        node = self._world.hosts[server].node
+        if node is not None and node.raft.log.base_index > saved:
+            problem = f"compacted its log up to index {node.raft.log.base_index} when its durable snapshot ended at"
+            self._report(server, COMPACT.describe(f"{problem} {saved}"))
+        self._saved[server] = max(saved, event.subject[0].index)
+
     def _on_start(self, event: Event) -> None:
         store, restored = self._world.hosts[event.node].disk.store, event.subject
+        self._saved[event.node] = 0 if restored.snapshot is None else restored.snapshot.index
         if not isinstance(store, ByteStore) or restored.snapshot is None:
             return
         newest = restored.snapshot.index
         fallback = max([index for index in store.snapshot_indexes() if index < newest], default=0)
         # A log may start exactly at the newest snapshot, if it never held the entries before that.
         if fallback < restored.base_index < newest:
-            self._report(event.node, "discarded entries that it needs if its newest snapshot becomes corrupt")
+            problem = f"discarded the entries up to index {restored.base_index}, but needs those after {fallback}"
+            self._report(event.node, STORED_LOG.describe(f"{problem} if its snapshot at {newest} becomes corrupt"))
 
     def _on_restore(self, event: Event) -> None:
         server = event.node
-        if _conflicts(self._raft(server).log, event.subject):
-            self._report(server, "kept entries that conflict with the snapshot that it installed")
         store = self._world.hosts[server].disk.store
         if not isinstance(store, ByteStore):
             return  # Only this store runs the real recovery code.
@@ -58,7 +66,8 @@ class StorageRules(Rules):
             return  # A fault has corrupted the disk.
         stored_log = Log(stored.entries, stored.base_index, stored.base_term)
         if stored.snapshot is not None and _conflicts(stored_log, stored.snapshot):
-            self._report(server, "would restart with entries that conflict with its snapshot")
+            problem = f"would restart with entries that conflict with its snapshot at index {stored.snapshot.index}"
+            self._report(server, STORED_LOG.describe(problem))
 
     def _on_deliver(self, event: Event) -> None:
         reply = event.subject
@@ -79,7 +88,9 @@ class StorageRules(Rules):
         if previous is None or previous.progress != progress or previous.match != progress.match:
             return
         if previous.index != index and self._world.hosts[leader].disk.store.read(previous.index, 0, 1) is not None:
-            self._report(leader, "restarted a snapshot transfer that it could have finished")
+            follower = self._world.name_of(message.dst)
+            problem = f"sends {follower} the snapshot at index {index}, but could have finished the one at"
+            self._report(leader, FINISH_SNAPSHOT.describe(f"{problem} {previous.index}"))
 
 
 def _conflicts(log: Log, snapshot: SnapshotMeta) -> bool:

@@ -140,7 +140,7 @@ def test_examples_are_independent():
 
 @pytest.mark.hypothesis
 @pytest.mark.parametrize(
-    ("mutant", "check"), [("any-log-gets-the-vote", "up-to-date votes"), ("any-answer-confirms", "leader rules")]
+    ("mutant", "check"), [("any-log-gets-the-vote", "election rules"), ("any-answer-confirms", "leader rules")]
 )
 def test_failure_replays_as_a_scenario(mutant, check, capsys):
     with pytest.raises(Exception, match=check) as raised:
@@ -159,7 +159,7 @@ def test_message_loop_fails_instead_of_hanging():
     state.inject_storm([*writes(old, 30), {"run": "2s"}, *writes("leader", 30), {"run": "1s"}])
     state.cluster.restart(state.cluster.kill("leader"))
     state.cluster.wait_for_leader()
-    with pytest.raises(Exception, match="the same message"):
+    with pytest.raises(Exception, match="rule: next index"):
         state.inject_storm([{"heal": "all"}, {"link": {"from": "all", "to": "all", "duplicate": 0.3}}, {"run": "2s"}])
 
 

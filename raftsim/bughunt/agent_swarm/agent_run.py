@@ -30,6 +30,7 @@ from raftsim.check.server_errors import NoException
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.raft.roles import LEADER
 from raftsim.sim.server_config import Observer
+from raftsim.storm.raft_rules.checked_raft import RaftRules
 from raftsim.trace.events import CRASH, HALT, REQUEST, ROLE, START, Event
 from raftsim.trace.file import Header
 
@@ -89,6 +90,7 @@ class AgentRun:
         self._aimed: list[Step] = []  # faults that wait for a milestone on any server
         self._events = self._requests = 0
         names = [f"n{number + 1}" for number in range(setup.servers)]
+        self._rules = RaftRules(setup.slot_s)
         self.world = AgentWorld(
             names,
             seed=plan.seed,
@@ -98,6 +100,7 @@ class AgentRun:
             disk=setup.disk,
             slot_s=setup.slot_s,
             down=names,
+            raft_factory=self._rules.raft_factory,
             observers=[self._observe, *observers],
         )
         self.oracle = oracle.Oracle(self.world)
@@ -115,6 +118,7 @@ class AgentRun:
                 violation = self._find_logged_exception() or self.oracle.check() or self._find_hung_shutdown() or stuck
         except InvariantViolated as error:
             violation = error.violation
+        violation = violation or self._rules.violation  # Any harm that a broken rule did matters more.
         if violation is not None:
             return self._result("violated", violation.invariant, violation.detail)
         if self.oracle.undecided:

@@ -29,6 +29,7 @@ from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
 from raftsim.storm.fault_menu import RefuseConnections, build_fault, repair_drawn_faults
+from raftsim.storm.raft_rules.checked_raft import RaftRules
 from raftsim.storm.run_setup import MAX_SERVERS, Setup
 from raftsim.trace.events import CONFIG, Event
 
@@ -65,6 +66,7 @@ class Storm:
         coverage = Coverage()
         self.seen = coverage.seen
         self.setup = setup
+        self.raft_rules = RaftRules(setup.slot_s)
         self.world = world = World(
             setup.servers,
             seed=seed,
@@ -78,6 +80,7 @@ class Storm:
             observers=[coverage.observe, *observers],
             machine=machine or standard_machine,
             compared=machine is not None,
+            raft_factory=self.raft_rules.raft_factory,
         )
         if setup.pings:
             world.start_pings()

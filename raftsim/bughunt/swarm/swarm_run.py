@@ -31,7 +31,6 @@ from raftsim.server.requests import OK
 from raftsim.sim.clients import Clients
 from raftsim.sim.server_config import Observer
 from raftsim.sim.workload import ITEM
-from raftsim.storm.election_rules import ElectionRules
 from raftsim.storm.fault_mix import FaultMix
 from raftsim.storm.leader_rules import LeaderRules
 from raftsim.storm.run_setup import Setup
@@ -210,7 +209,6 @@ class Execution:
         self._closing = ClosingPhases(plan, self._storm)
         self.world = self._storm.world
         self._rules = [
-            ElectionRules(self.world, self.setup.slot_s),
             LeaderRules(self.world, self._storm.losses.history),
             StorageRules(self.world),
         ]
@@ -274,9 +272,9 @@ class Execution:
 
     def _check_rules(self) -> None:
         """Raise InvariantViolated for a broken rule. This comes last, because any harm that it did matters more."""
-        for rules in self._rules:
-            if rules.violation is not None:
-                raise InvariantViolated(rules.violation)
+        for violation in [self._storm.raft_rules.violation, *[rules.violation for rules in self._rules]]:
+            if violation is not None:
+                raise InvariantViolated(violation)
 
     def _final_values(self) -> dict[str, Any]:
         """Read the final value of every key that the clients used."""
