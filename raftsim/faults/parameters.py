@@ -10,9 +10,11 @@ REPAIR_KEYS: Final = ("repair", "mend")  # the key that clears a disk's faults, 
 
 @dataclass(frozen=True)
 class Parameter:
-    """A value that users specify under `key`."""
+    """A value that users specify under `key`. `help` describes it, if the fault's summary doesn't."""
 
     key: str
+    _: KW_ONLY
+    help: str = ""
 
 
 @dataclass(frozen=True)

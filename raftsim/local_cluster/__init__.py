@@ -6,7 +6,11 @@
 - `local_node.py`: one node's files and process
 - `product_node.py` and `relay.py`: a node that runs another product's server, and the relay that injects link faults
 - `credentials.py` and `certificates.py`: tokens, keys, and TLS
-- `cluster_status.py`, `status_changes.py`, `cluster_faults.py`: current status, status changes, and active faults
+- `cluster_status.py` and `status_changes.py`: the current status, and changes to it
+- `node_faults.py` and `log_corruption.py`: read and change one server's faults
+- `faults_in_effect.py` and `injected_fault.py`: the list of faults that every tool shows
+- `clear_faults.py` and `cluster_faults.py`: clear every fault, and report changes to faults as trace events
+- `catching_up.py`: waits until a restarted server counts toward the quorum
 - `membership.py` and `replaced_servers.py`: which servers are members, and which were removed or replaced
 - `disks.py`, `stored_logs.py`, and `electability.py`: what the disks hold, and who can win an election with them
 - `recovery_journal.py`: remembers the members across an interruption of `ops/recovery/`

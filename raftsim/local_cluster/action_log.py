@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 # These actions are named after their faults, whose classes most commands don't need to load.
 CRASH: Final = "crash"
@@ -21,6 +21,8 @@ RESTART: Final = "restart"
 RESUME: Final = "resume"
 READDRESS: Final = "readdress"
 HEAL: Final = "heal"  # applies to all servers, although the entry names only one
+CLEAR: Final = "clear"  # clears every fault, and names no server
+STEP: Final = "step"  # injects or repairs a fault that has parameters
 
 MAX_BYTES: Final = 1 << 20  # size limit, which is enough for tens of thousands of actions; later actions aren't logged
 _FILE: Final = "doings.jsonl"
@@ -33,15 +35,18 @@ class Action:
     time: float  # Unix timestamp
     what: str
     node: str
+    step: Mapping[str, Any] | None = None  # for STEP, the scenario step
 
 
 def note(directory: Path, action: Action) -> None:
     """Append an action to the log. Errors are ignored so that the action itself doesn't fail."""
     path = directory / _FILE
+    # Earlier releases skip a line that has `step`.
+    entry = {key: value for key, value in asdict(_renamed(action, _STORED_NAMES)).items() if value is not None}
     with suppress(OSError):
         if not path.exists() or path.stat().st_size < MAX_BYTES:
             with path.open("a", encoding="utf-8") as file:
-                file.write(json.dumps(asdict(_renamed(action, _STORED_NAMES))) + "\n")
+                file.write(json.dumps(entry) + "\n")
 
 
 def read(directory: Path) -> list[Action]:

@@ -41,8 +41,10 @@ from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
 from raftsim.local_cluster.errors import ClusterError, NoCluster
 from raftsim.local_cluster.history import was_member
-from raftsim.local_cluster.local_node import ClusterNode, forget_link_faults, read_process
+from raftsim.local_cluster.local_node import ClusterNode, faults_file_of, read_process
+from raftsim.local_cluster.log_corruption import corrupt_offsets
 from raftsim.local_cluster.membership import selectable, with_membership
+from raftsim.local_cluster.node_faults import NO_LINK_FAULTS, forget_process_faults, send_faults, store_faults
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
 from raftsim.local_cluster.state_dir import state_dir_hint, unwritable
 from raftsim.machine.acl_records import digest
@@ -157,7 +159,7 @@ class LocalCluster:
     def start(self, skip: Collection[str] = ()) -> list[str]:
         """Start the stopped nodes that aren't in `skip`, and return their names. If one fails, they all stop again."""
         self._require_unowned()
-        with self._locked():
+        with self.locked():
             dead = [node for name, node in self.nodes.items() if node.state() == DEAD and name not in skip]
             is_new = not any(node.has_data() for node in self.nodes.values())
             try:
@@ -184,7 +186,7 @@ class LocalCluster:
     def stop(self) -> None:
         """Stop all nodes with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""
         self._require_unowned()
-        with self._locked():
+        with self.locked():
             running = [name for name, node in self.nodes.items() if node.state() != DEAD]
             self._stop(list(self.nodes.values()))
         self._log_action(action_log.STOP, *running)
@@ -212,7 +214,7 @@ class LocalCluster:
     def stop_node(self, selector: str) -> str:
         """Stop one node with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""
         node = self.select(selector)
-        with self._locked():
+        with self.locked():
             self._stop([node])
         return self._log_node_action(action_log.STOP, node)
 
@@ -222,7 +224,7 @@ class LocalCluster:
         `prepare` is called after the node's files are written but before it starts.
         """
         added = self.register(name, prepare)
-        with self._locked():
+        with self.locked():
             self._start([self.nodes[added.name]])
         self._log_action(action_log.START, added.name)
         return added
@@ -232,7 +234,7 @@ class LocalCluster:
         self._require_unowned()
         if not any(status.raft for status in self.status()):
             raise ClusterError("can't add a server: no server is responding")
-        with self._locked():
+        with self.locked():
             self.plan = load_plan(self.directory).with_added_node(
                 self.directory, name, ids_are_names=self._ids_are_names
             )
@@ -252,7 +254,7 @@ class LocalCluster:
         """Restart a node on a different RPC port, keeping its data. Pass 0 to use any free port."""
         self._require_unowned()
         node = self.select(selector)
-        with self._locked():
+        with self.locked():
             self.plan = load_plan(self.directory).with_new_rpc_port(node.plan.name, rpc_port)
             self._stop([node])
             try:
@@ -269,6 +271,7 @@ class LocalCluster:
         node = self.select(selector)
         node.kill()
         node.wipe()
+        store_faults(node, {"disk": {}})  # The new disk is healthy.
         return self._log_node_action(action_log.WIPE, node)
 
     def restart(self, selector: str) -> str:
@@ -277,7 +280,7 @@ class LocalCluster:
         if self.owner():
             self._ask_owner_to_restart(node)  # the owner logs the action
             return node.plan.name
-        with self._locked():
+        with self.locked():
             self._stop([node])
             self._start([node])
         return self._log_node_action(action_log.RESTART, node)
@@ -285,7 +288,7 @@ class LocalCluster:
     def start_together(self, names: Sequence[str]) -> None:
         """Launch these stopped nodes at the same time, and wait until they're ready, with or without a leader."""
         self._require_unowned()
-        with self._locked():
+        with self.locked():
             self._start([self.nodes[name] for name in names])
         self._log_action(action_log.START, *names)
 
@@ -295,24 +298,28 @@ class LocalCluster:
 
     def resume(self, selector: str) -> str:
         """Resume a paused node."""
-        return self._log_node_action(action_log.RESUME, self._signal(selector, system.SIGCONT, PAUSED, RUNNING))
+        node = self._signal(selector, system.SIGCONT, PAUSED, RUNNING)
+        self._log_node_action(action_log.RESUME, node)
+        send_faults(node, {}, self.credentials)  # the changes that it missed
+        return node.plan.name
 
     def isolate(self, selector: str) -> str:
         """Isolate a node from all other nodes until `heal` is called or it restarts. Clients can still reach it."""
         node = self.select(selector)
         others = [other.plan.id for other in self.nodes.values() if other is not node]
-        node.block(others, self.credentials)
+        if node.state() == DEAD:
+            raise ClusterError(f"{node.plan.name} is not running")
+        send_faults(node, {"blocked": others}, self.credentials)
         return self._log_node_action(action_log.ISOLATE, node)
 
     def heal(self) -> list[str]:
-        """Clear all link faults between running nodes and return the nodes' names."""
+        """Clear all link faults, even on nodes that are paused or down, and return the running nodes' names."""
         running = [name for name, node in self.nodes.items() if node.state() == RUNNING]
-        for name in running:
-            node = self.nodes[name]
-            forget_link_faults(node)  # otherwise the next start would restore them
-            node.block([], self.credentials)
-            node.change_faults({"links": {"cuts": [], "clogs": [], "models": {}}}, self.credentials)
-        self._log_action(action_log.HEAL, *running[:1])
+        for node in self.nodes.values():
+            store_faults(node, NO_LINK_FAULTS)
+        for node in self.nodes.values():
+            send_faults(node, NO_LINK_FAULTS, self.credentials)
+        self._log_action(action_log.HEAL, next(iter([*running, *self.nodes])))
         return running
 
     def select(self, selector: str) -> ClusterNode:
@@ -460,18 +467,28 @@ class LocalCluster:
         try:
             self._prepare_empty_nodes(nodes)
             for node in nodes:
+                forget_process_faults(node)
                 with DeferredSignals():  # A process can't be stopped until its PID is recorded.
                     node.launch()
                     launched.append(node)
             deadline = time.monotonic() + READY_TIMEOUT_S + _EXTRA_TIMEOUT_PER_NODE_S * (len(nodes) - 1)
             for node in launched:
-                node.await_ready(deadline)
+                self._await_ready(node, deadline)
         except BaseException as error:
             for node in launched:
                 node.abandon()
             if isinstance(error, OSError):
                 raise ClusterError(f"can't start a server: {error}") from None
             raise
+
+    def _await_ready(self, node: ClusterNode, deadline: float) -> None:
+        try:
+            node.await_ready(deadline)
+        except ClusterError as error:
+            if not (faults_file_of(node).get("disk", {}).keys() - {"sync", "slow"} or corrupt_offsets(node)):
+                raise
+            command = f"raftsim cluster heal -all -name={self.directory.name}"
+            raise ClusterError(f"{error}. Its disk has an injected fault. To clear it, run '{command}'") from None
 
     def last_holders_of_data(self) -> list[str]:
         """Return the added servers that keep the initial servers from bootstrapping, if all of those are wiped."""
@@ -510,7 +527,8 @@ class LocalCluster:
             require_unowned(self.directory)
 
     @contextmanager
-    def _locked(self) -> Iterator[None]:
+    def locked(self) -> Iterator[None]:
+        """Keep other processes from starting or stopping nodes, or injecting faults. This isn't reentrant."""
         with (self.directory / "lock").open("w") as file:
             system.fcntl.flock(file, system.fcntl.LOCK_EX)
             yield

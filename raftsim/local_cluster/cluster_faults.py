@@ -1,4 +1,4 @@
-"""Find the active link, disk, and clock faults in a local cluster, and detect changes to them.
+"""Detect changes to the link, disk, and clock faults in a local cluster.
 
 Changes are reported in the format of a `fault` event (see trace/events.py).
 """
@@ -9,16 +9,15 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.faults_in_effect import INDEFINITE_S
+from raftsim.local_cluster.link_fault_groups import CUT, LinkFaults
 from raftsim.local_cluster.local_node import ClusterNode, faults_file_of
+from raftsim.local_cluster.node_faults import read_faults
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 from raftsim.server.faults.fault_json import difference, parse_model
 
-CUT: Final = "cut"
 _NO_FAULTS: Final = parse_model({})
-_INDEFINITE_S: Final = 1e9  # threshold above which a stall is treated as indefinite
-LinkFaults = Mapping[tuple[str, str], str]  # maps (source name, target name) to CUT or a description of the fault
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,20 +85,20 @@ def _links_of(node: ClusterNode, cluster: LocalCluster) -> Iterator[tuple[tuple[
 
     If a link has several faults, the last one wins, so cuts are yielded last.
     """
-    links = faults_file_of(node).get("links", {})
+    faults = read_faults(node, cluster.credentials)
+    links = faults.get("links", {})
     id = node.plan.id
     models = {peer: difference(parse_model(model), _NO_FAULTS) for peer, model in links.get("models", {}).items()}
     yield from (((id, peer), description) for peer, description in models.items() if description)
     yield from (((src, dst), CUT) for src, dst in links.get("cuts", []))
-    if node.state() == RUNNING:
-        for peer in node.blocked(cluster.credentials):
-            yield from (((id, peer), CUT), ((peer, id), CUT))
+    for peer in faults.get("blocked", ()):
+        yield from (((id, peer), CUT), ((peer, id), CUT))
 
 
 def _disk_faults(disk: Mapping[str, Any], time: float) -> Iterator[list[str]]:
     remaining_s = disk.get("stalled_until", 0.0) - time
     if remaining_s > 0:
-        yield ["stall", f"{remaining_s:.3f}" if remaining_s < _INDEFINITE_S else "inf"]
+        yield ["stall", f"{remaining_s:.3f}" if remaining_s < INDEFINITE_S else "inf"]
     if "slow" in disk:
         yield ["slow", str(disk["slow"])]
     failing = disk.get("failing", {})

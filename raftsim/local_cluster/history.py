@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from raftsim.base import log_markers
 from raftsim.local_cluster import action_log
@@ -39,11 +39,12 @@ class HistoryEvent:
     what: str
     node: str
     detail: str = ""
+    step: Mapping[str, Any] | None = None  # see `action_log.Action`
 
 
 def read_history(directory: Path, plan: Plan) -> list[HistoryEvent]:
     """Return the cluster's full history in chronological order."""
-    events = [HistoryEvent(action.time, action.what, action.node) for action in action_log.read(directory)]
+    events = [HistoryEvent(one.time, one.what, one.node, step=one.step) for one in action_log.read(directory)]
     for node in plan.nodes:
         for name in ("agent.log.1", "agent.log"):  # oldest first
             events += _read_log(directory / node.name / name, node.name)

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import permutations
-from typing import Literal
+from typing import Final, Literal
 
-from raftsim.local_cluster.cluster_faults import CUT, LinkFaults
-
+CUT: Final = "cut"
 Link = tuple[str, str]  # the names of the source and the target
+LinkFaults = Mapping[Link, str]  # each link's CUT, or a description of its fault
 
 
 @dataclass(frozen=True, slots=True)

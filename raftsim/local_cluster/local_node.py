@@ -42,6 +42,7 @@ BLOCKED: Final = "blocked.json"
 STATUS_TIMEOUT_S: Final = 1.0
 _FAULTS: Final = "/v1/raftsim/fault"  # available on servers that run with `-faults`
 _FAULTS_TIMEOUT_S: Final = 10.0  # injected slowdowns can delay the response
+_ACTIVE_FAULTS_TIMEOUT_S: Final = 2.0
 _MAX_BODY_BYTES: Final = 64 << 20  # large enough for a snapshot
 _NUMBER: Final = "[0-9]" * 10
 _RAFT_FILES: Final = (
@@ -299,7 +300,13 @@ class ClusterNode:
 
     def block(self, peer_ids: list[str], credentials: Credentials) -> int:
         """Block exactly these peers, and return the number of messages dropped. Raises ClusterError."""
-        return int(self.exchange(f"{_FAULTS}/link", {"block": peer_ids}, credentials)["dropped"])
+        dropped = int(self.exchange(f"{_FAULTS}/link", {"block": peer_ids}, credentials)["dropped"])
+        write_atomically(self.directory / BLOCKED, json.dumps(peer_ids))  # A paused server can't report them.
+        return dropped
+
+    def active_faults(self, credentials: Credentials) -> dict[str, Any]:
+        """Return the faults that the running server reports. Raises ClusterError, or KeyError for an old release."""
+        return dict(self.exchange(_FAULTS, None, credentials, _ACTIVE_FAULTS_TIMEOUT_S)["active"])
 
     def blocked(self, credentials: Credentials) -> list[str]:
         """Return the IDs of the peers that the server is blocking, or an empty list if it doesn't respond."""
@@ -398,27 +405,24 @@ def _read_line(fd: int, deadline: float) -> bytes | None:
 
 
 def faults_file_of(node: ClusterNode) -> dict[str, Any]:
-    """Return the faults in the server's faults.json. While the server is running, these are also its active faults."""
-    try:
-        faults: dict[str, Any] = json.loads(node.faults_path.read_bytes())
-        return faults
-    except (OSError, ValueError):
-        return {}
-
-
-def forget_link_faults(node: ClusterNode) -> None:
-    """Remove the link faults from the server's faults.json. Its other faults stay in effect, so they stay listed."""
-    faults = faults_file_of(node)
-    if faults.pop("links", None) is not None:
-        write_atomically(node.faults_path, json.dumps(faults))
+    """Return the contents of the server's faults.json."""
+    return read_object(node.faults_path)
 
 
 def blocked_peers(node: ClusterNode) -> list[str]:
-    """Return the IDs of the peers that are blocked by the relay of another product's server."""
+    """Return the IDs of the peers that `block` last blocked for the current process."""
     try:
         return list(json.loads((node.directory / BLOCKED).read_bytes()))
-    except FileNotFoundError:
+    except (OSError, ValueError, TypeError):
         return []
+
+
+def read_object(path: Path) -> dict[str, Any]:
+    """Return the JSON object in a file, or an empty one if the file is missing or corrupt."""
+    try:
+        return dict(json.loads(path.read_bytes()))
+    except (OSError, ValueError, TypeError):
+        return {}
 
 
 def write_atomically(path: Path, text: str) -> None:

@@ -17,8 +17,9 @@ from raftsim import __version__
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.local_cluster import cluster_faults
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.cluster_faults import LinkFaults, ServerFaults, server_changes, server_faults
+from raftsim.local_cluster.cluster_faults import ServerFaults, server_changes, server_faults
 from raftsim.local_cluster.credentials import Credentials
+from raftsim.local_cluster.link_fault_groups import LinkFaults
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.server.secret_filter import SecretFilter

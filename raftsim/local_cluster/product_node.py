@@ -250,7 +250,6 @@ class ProductNode(ClusterNode, ABC):
         socket.create_server((LOOPBACK, self.plan.http_port)).close()
         Path(self.plan.data_dir).mkdir(mode=0o700, exist_ok=True)
         self.write_config(with_dotted_keys(self.configuration(), self.spec.config))
-        (self.directory / BLOCKED).unlink(missing_ok=True)
         self.wait(0)
         self._first_seen = {}
         relay = Relay(self, self._nodes) if self.spec.relays else None

@@ -8,9 +8,9 @@ from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
+from raftsim.local_cluster.cluster_faults import link_faults
 from raftsim.local_cluster.cluster_status import NodeStatus
-from raftsim.local_cluster.link_fault_groups import LinkFaultGroup, group_link_faults
+from raftsim.local_cluster.link_fault_groups import CUT, LinkFaultGroup, LinkFaults, group_link_faults
 from raftsim.local_cluster.membership import current_configuration
 from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, REPORT_DELAY_S, RoleReport
 from raftsim.local_cluster.product_node import Member

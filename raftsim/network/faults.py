@@ -47,6 +47,7 @@ class Faults:
         self._apply_s = 0.0
         self._slow_applies = 0
         self._messages = 0
+        self._sections: dict[str, Any] = {}
 
     def change(self, request: Mapping[str, Any]) -> None:
         """Apply a fault request. If any section is invalid, raise ValueError without changing anything."""
@@ -54,6 +55,11 @@ class Faults:
         validated = [self._parsers[section](value) for section, value in sections.items()]
         for apply in validated:
             apply()
+        self._sections.update((section, value) for section, value in sections.items() if section != "release")
+
+    def active(self) -> dict[str, Any]:
+        """Return the latest value of each section, and the blocked peers."""
+        return {**self._sections, "blocked": sorted(self.links.blocked)}
 
     def record_leadership(self, log: LeadershipLog) -> None:
         """Also pass the server's events to `log`. Call this before the server starts."""

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Final
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any, Final
 from urllib.parse import parse_qs, urlsplit
 
-from raftsim.faults.catalog import STEP_FAULTS
+from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
+from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Stop, Wipe
+from raftsim.faults.table import Repair
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster_spec import Plan
 from raftsim.local_cluster.history import HistoryEvent, Membership
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
+from raftsim.scenario.interactive.user_steps import FINAL_WAIT
+from raftsim.scenario.language.write_faults import repair_step
 from raftsim.scenario.language.yaml_output import Step
 
 _TRANSFER: Final = "/v1/operator/raft/transfer-leadership"
@@ -46,6 +50,10 @@ class ScenarioFromLog(RecordedSteps):
         self._started: set[str] = set()
         self._up: set[str] = set()
         self._isolated: set[str] = set()
+        self._link_steps: list[Step] = []  # the link faults in effect, except for isolations
+        self._repairs: list[Step] = []  # the steps that clear the other faults in effect
+        self._may_have_exited: set[str] = set()  # the servers that had a disk fault since they started
+        self.requires_effects = True
         elections = 0  # counts only successful elections
         for event in events:
             self.add(self._steps_for(event), event.time, self._leader, elections)
@@ -57,11 +65,22 @@ class ScenarioFromLog(RecordedSteps):
 
     def expectations(self) -> list[Step]:
         """Return the expectations that held at the end of the recording."""
+        if self._has_faults:  # They may keep any check from finishing.
+            return []
         return [{"acked": "present"}] if self._leader else [{"leader": "none"}]
+
+    @property
+    def _has_faults(self) -> bool:
+        """Whether a fault with parameters is still in effect."""
+        return bool(self._link_steps or self._repairs)
 
     def _steps_for(self, event: HistoryEvent) -> Iterator[Step]:
         """Yield the steps that reproduce an event. Most events don't need any."""
         name, was_up = event.node, event.node in self._up
+        if event.what in (action_log.START, action_log.RESTART) and was_up and name in self._may_have_exited:
+            self._may_have_exited.discard(name)
+            was_up = False
+            yield {Crash.name: name}  # Unlike `stop`, this also works if the fault stopped the server.
         if event.what in (action_log.START, action_log.RESTART, action_log.READDRESS):
             self._up.add(name)
             if event.what == action_log.START and name not in self._started:
@@ -77,14 +96,40 @@ class ScenarioFromLog(RecordedSteps):
             if was_up:
                 yield {"stop": name}
             yield {"restart": name}
-            if name in self._isolated:  # a restart clears the isolation
+            if name in self._isolated:  # a restart clears the isolation, but no other link fault
                 yield from self._heal()
-        elif event.what == action_log.HEAL:
-            yield from self._heal()
+                yield from self._link_steps
+        elif event.what in (action_log.HEAL, action_log.CLEAR):
+            if event.what == action_log.HEAL or self._isolated or self._link_steps:
+                yield from self._heal()
+            self._link_steps.clear()
+            if event.what == action_log.CLEAR:
+                yield from self._repairs
+                self._repairs.clear()
+        elif event.step:
+            yield from self._fault(event.step, name)
         elif event.what in _VERBS:
             if event.what == Isolate.name:
                 self._isolated.add(name)
             yield {_VERBS[event.what]: name}
+
+    def _fault(self, logged: Mapping[str, Any], server: str) -> Iterator[Step]:
+        """Yield a logged step, without the servers that never joined, and remember how to clear its fault."""
+        self.requires_effects = False  # The writes that the fault affected aren't recorded.
+        ((verb, value),) = logged.items()
+        if not server:
+            step = {verb: _among(value, self._known)}
+            if _has_links(step):
+                self._link_steps.append(step)
+                yield step
+        elif server in self._known:
+            repair = repair_step(Repair(DiskFault if verb == DiskFault.name else STEP_FAULTS[verb].family, server))
+            self._repairs = [other for other in self._repairs if other != repair]
+            if logged != repair:
+                self._repairs.append(repair)
+            if verb == DiskFault.name and any(DISK_FAULTS[key].errors for key in value if key in DISK_FAULTS):
+                self._may_have_exited.add(server)
+            yield dict(logged)
 
     def _heal(self) -> Iterator[Step]:
         self._isolated.clear()
@@ -121,12 +166,26 @@ class ScenarioFromLog(RecordedSteps):
     def _add_final_steps(self, events: Sequence[HistoryEvent]) -> None:
         if self.action_count:
             self.pass_time(events[-1].time)
-        if self._leader is None:
+        if self._has_faults:
+            self.steps.append(FINAL_WAIT)
+        if self._leader is None or self._has_faults:
             return
         self.steps += [ONE_LEADER, {"put": 5}]
         members = {self._names.get(id) for id in self._membership.all} if self._membership else set()
-        if members <= self._up:
+        if members <= self._up - self._may_have_exited - self._isolated:
             self.steps.append({"until": {"converged": True}})
+
+
+def _among(value: Any, names: Collection[str]) -> Any:
+    """Remove all other servers from the value of a `partition` or `link` step."""
+    if isinstance(value, list):
+        return [known for group in value if (known := [name for name in group if name in names])]
+    ends = {key: [value[key]] if isinstance(value[key], str) else value[key] for key in ("from", "to")}
+    return {**value, **{key: [name for name in servers if name in names] for key, servers in ends.items()}}
+
+
+def _has_links(step: Step) -> bool:
+    return len(step["partition"]) > 1 if "partition" in step else bool(step["link"]["from"] and step["link"]["to"])
 
 
 def _changes(before: Membership, after: Membership, names: Mapping[str, str]) -> Iterator[Step]:

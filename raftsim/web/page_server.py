@@ -48,6 +48,7 @@ SHUTDOWN_TIMEOUT_S: Final = 0.1  # grace period on shutdown, after which unfinis
 
 # A feed yields new trace lines. It never blocks, and yields an empty list if there are none.
 Feed = Callable[[], Generator[list[str], None, None]]
+FaultList = Callable[[], list[Any]]  # returns a live cluster's faults in effect, as JSON data
 Tour = Callable[[str], bytes | None]  # returns the trace of the tour run with the given name
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
@@ -80,6 +81,7 @@ class PageServer:
         other: Path | None = None,
         search: Callable[[dict[str, Any]], ActionResult] | None = None,
         document: str | None = None,
+        faults: FaultList | None = None,
     ) -> None:
         self._socket = socket.create_server(("127.0.0.1", port))
         self._port = self._socket.getsockname()[1]
@@ -95,6 +97,7 @@ class PageServer:
         self._past = past
         self._is_simulated = clock is not None
         self._document = document
+        self._faults = faults
         self._actions = page_actions(runner, clock, past, partial(in_thread, search) if search else None)
 
     @property
@@ -141,6 +144,7 @@ class PageServer:
         if self._feed is not None:
             yield web.get(PAGE + "live", partial(self._follow, self._feed), allow_head=False)
             yield web.get(PAGE + "cluster", self._describe_cluster)
+            yield web.get(PAGE + "faults", self._list_faults)
         if self._past is not None:
             yield web.get(PAGE + "recorded", partial(self._send_recorded, self._past))
         for name, action in self._actions.items():
@@ -218,6 +222,12 @@ class PageServer:
         if trace is None:
             raise web.HTTPNotFound
         return web.Response(body=trace, content_type=TRACE_TYPE)
+
+    async def _list_faults(self, _request: web.Request) -> web.Response:
+        """Like the live trace, which also shows the faults, this doesn't require the token."""
+        if self._faults is None:
+            return _json_response(200)
+        return _json_response(200, faults=await self._calls.result(in_thread, self._faults))
 
     async def _list_actions(self, action: Action, request: web.Request) -> web.Response:
         if reason := self._access_error(request):

@@ -19,12 +19,14 @@ from raftsim.cli.commands.cluster_shared import (
     open_cluster,
 )
 from raftsim.cli.printing.cluster_notices import show_selection
-from raftsim.cli.printing.cluster_output import export_line
+from raftsim.cli.printing.cluster_output import cluster_command, export_line
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
-from raftsim.cli.printing.tables import show_json
-from raftsim.cli.printing.terminal import role_style, show
+from raftsim.cli.printing.results import INDENT, suggestion
+from raftsim.cli.printing.tables import escaped, show_json
+from raftsim.cli.printing.terminal import is_terminal, role_style, show
 from raftsim.local_cluster.destroy import destroy_cluster, servers_of
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.select_cluster import Purpose, select_name
 from raftsim.local_cluster.state_dir import cluster_dir, existing_cluster
 
@@ -54,7 +56,13 @@ class ClusterGroup(GoGroup):
     "cluster",
     cls=ClusterGroup,
     lazy={
-        "heal": Lazy("raftsim.cli.commands.cluster_faults:heal", "Restore all network links between running servers"),
+        "heal": Lazy("raftsim.cli.commands.cluster_faults:heal", "Restore all network links, or clear every fault"),
+        "link": Lazy(
+            "raftsim.cli.commands.cluster_link_faults:link", "Cut, delay, or degrade the links between servers"
+        ),
+        "partition": Lazy(
+            "raftsim.cli.commands.cluster_link_faults:partition", "Partition the network into groups of servers"
+        ),
         "node": Lazy("raftsim.cli.commands.cluster_faults:node_group", "Break or repair a single server"),
         "recover": Lazy("raftsim.cli.commands.cluster_recover:recover", "Recover a cluster from quorum loss"),
         "start": Lazy(
@@ -72,20 +80,39 @@ def cluster() -> None:
 @name_option
 @option("json", dest="as_json", help="Output a JSON list with one object per server.")
 def status(*, name: str | None, as_json: bool) -> None:
-    """Show the status of every server.
+    """Show the status of every server, and the faults in effect.
 
     The table lists each server's process, addresses, role, log indexes, and membership. If it doesn't fit the terminal,
     the Applied, Pid, and Commit columns are omitted in that order. Piped output always has every column.
 
     The Member column ('membership' in JSON) is voter, non-voter, removed, none (not known to have joined), or unknown
     (no majority confirms a committed configuration).
+
+    Injected faults are listed below the table. Piped output keeps one line per server, and gets a last column, Faults,
+    while any are in effect. In JSON, each server has the 'faults' that involve it.
     """
-    statuses = open_cluster(name).status()
+    local = open_cluster(name)
+    statuses, faults = local.status(), faults_in_effect(local)
+    involving = [[fault for fault in faults if status.name in fault.servers] for status in statuses]
+    servers = [
+        status.plain() | {"faults": [fault.plain() for fault in own]}
+        for status, own in zip(statuses, involving, strict=True)
+    ]
     if as_json:
-        show_json([status.plain() for status in statuses])
+        show_json(servers)
         return
-    rows = [[_status_cell(key, server.plain()[key]) for key in _STATUS_COLUMNS.values()] for server in statuses]
-    print(fitted_table(rows, headings=[list(_STATUS_COLUMNS)], empty="-", optional=("Applied", "Pid", "Commit")))
+    headings = list(_STATUS_COLUMNS)
+    rows = [[_status_cell(key, server[key]) for key in _STATUS_COLUMNS.values()] for server in servers]
+    if faults and not is_terminal(sys.stdout):
+        headings.append("Faults")
+        for row, own in zip(rows, involving, strict=True):
+            row.append(Cell(escaped("; ".join(fault.describe() for fault in own)), None))
+    print(fitted_table(rows, headings=[headings], empty="-", optional=("Applied", "Pid", "Commit")))
+    if faults and is_terminal(sys.stdout):
+        print("\nFaults in effect:")
+        for fault in faults:
+            show(f"{INDENT}{escaped(fault.describe())}", hanging=INDENT * 2)
+        print(suggestion("To clear them, run", cluster_command(local.directory, "heal", "-all")))
 
 
 def _status_cell(key: str, value: object) -> Cell:

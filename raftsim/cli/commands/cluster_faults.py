@@ -8,7 +8,8 @@ import click
 
 from raftsim.agent.process import DEAD
 from raftsim.base.errors import Failure
-from raftsim.cli.arguments.go_style_options import GoGroup, command
+from raftsim.base.phrases import listed
+from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, command, option
 from raftsim.cli.commands.cluster_shared import (
     explain_blocked_bootstrap,
     name_option,
@@ -18,13 +19,33 @@ from raftsim.cli.commands.cluster_shared import (
 from raftsim.cli.printing.cluster_notices import advise
 from raftsim.cli.printing.cluster_output import cluster_command, peer_options
 from raftsim.cli.printing.results import suggestion
+from raftsim.cli.printing.tables import show_hint
+from raftsim.faults.catalog import STEP_FAULTS
+from raftsim.faults.fault import Needs
+from raftsim.faults.kinds.disks import DiskFault
+from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
+from raftsim.local_cluster.catching_up import await_caught_up
+from raftsim.local_cluster.clear_faults import clear_faults
 from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
 from raftsim.local_cluster.shell_address import clusters_at_address
 
 
+def _derived_commands() -> dict[str, Lazy]:
+    """Return a command for each of the catalog's live faults that doesn't have one in this module."""
+    summaries = {
+        name: kind.summary().removesuffix(".")
+        for name, kind in STEP_FAULTS.items()
+        if kind.needs < Needs.SIMULATION and kind not in (Crash, Stop, Wipe, Pause, Isolate)
+    }
+    summaries[DiskFault.name] = "Inject or clear a disk fault"
+    return {name: Lazy(f"raftsim.cli.commands.cluster_server_faults:{name}", text) for name, text in summaries.items()}
+
+
 # The aliases are the words that scenarios and plans use for the same actions.
-@click.group("node", cls=GoGroup, aliases={"crash": "kill", "freeze": "pause", "reboot": "restart"})
+@click.group(
+    "node", cls=GoGroup, aliases={"crash": "kill", "freeze": "pause", "reboot": "restart"}, lazy=_derived_commands()
+)
 def node_group() -> None:
     """Break or repair a single server. NODE is a server name, 'leader', or 'follower'."""
 
@@ -58,14 +79,18 @@ def start_node(*, name: str | None, node: str) -> None:
 
 
 @_node_command("restart", "Bring a server back up", "n2")
-def restart(*, name: str | None, node: str) -> None:
+@option("wait", help="Wait until the server has caught up and has its vote, so that it's safe to restart the next one.")
+def restart(*, name: str | None, node: str, wait: bool) -> None:
     """Restart a server with its existing data.
 
     If the server is running, it's stopped first.
     """
     local = open_cluster(name)
-    print(f"Restarted {local.restart(node)}")
+    server = local.restart(node)
+    print(f"Restarted {server}", flush=True)
     explain_blocked_bootstrap(local)
+    if wait:
+        await_caught_up(local, server)
 
 
 @node_group.command("add", ("Start a fourth server", "raftsim cluster node add"))
@@ -127,8 +152,22 @@ def isolate(*, name: str | None, node: str) -> None:
     print(f"Isolated {LocalFaults(open_cluster(name)).inject(IsolateProcess, node)}")
 
 
-@command("heal", ("Heal all partitions", "raftsim cluster heal"))
+@command("heal", ("Heal all partitions", "raftsim cluster heal"), ("Clear every fault", "raftsim cluster heal -all"))
 @name_option
-def heal(*, name: str | None) -> None:
-    """Restore all network links between running servers."""
-    print(f"Healed all links on {', '.join(LocalFaults(open_cluster(name)).heal_running())}")
+@option("all", dest="everything", help="Also clear disk, clock, and all other faults, and resume paused servers.")
+def heal(*, name: str | None, everything: bool) -> None:
+    """Restore all network links, or clear every fault.
+
+    Servers that are down stay down, and start without the cleared faults. With -all, a running server that doesn't
+    respond is restarted.
+    """
+    local = open_cluster(name)
+    if not everything:
+        running = LocalFaults(local).heal_running()
+        print(f"Healed all links on {', '.join(running)}" if running else "Healed all links")
+        return
+    for server in clear_faults(local):
+        print(f"Restarted {local.restart(server)}, which didn't respond")
+    print("Cleared all faults")
+    if down := [server for server, node in local.nodes.items() if node.state() == DEAD]:
+        show_hint(f"to start {listed(down)}, run:\n    {cluster_command(local.directory, 'start')}")

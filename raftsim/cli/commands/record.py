@@ -50,9 +50,9 @@ NO_ACTIONS, UNREACHABLE = 3, 4
 def record(*, name: str | None, file: str) -> None:
     """Turn your actions on a local cluster into a scenario.
 
-    The scenario covers everything since the cluster was created. That includes servers you killed, stopped, restarted,
-    paused, wiped, or moved with 'raftsim cluster', as well as leadership and membership changes made with operator
-    commands. It runs in virtual time and elects the same leaders.
+    The scenario covers everything since the cluster was created. That includes the faults and repairs from
+    'raftsim cluster', as well as leadership and membership changes made with operator commands. It runs in virtual time
+    and elects the same leaders.
 
     The exit code is 0 if a scenario was created, 2 for invalid input, 3 if there's nothing to record, and 4 if the
     cluster doesn't exist.
@@ -87,12 +87,14 @@ def _text(recording: ScenarioFromLog, plan: Plan, name: str) -> str:
             "These actions were omitted because there's no scenario step for them:",
             *(f"  {line}" for line in recording.left_out),
         ]
+    expectations = recording.expectations()
     return write(
         {
             "name": re.sub("[^a-z0-9]+", "-", name.lower()).strip("-") or "recorded",
             "cluster": cluster_of(plan.spec),
+            **({} if recording.requires_effects else {"require_effects": False}),
             "steps": recording.steps,
-            "expect": recording.expectations(),
+            **({"expect": expectations} if expectations else {}),
         },
         comment,
     )

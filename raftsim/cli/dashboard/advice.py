@@ -36,9 +36,9 @@ def health(view: ClusterView) -> Health:
     spare = connected - view.quorum
     tolerance = f"tolerates {counted(spare, 'failure')}" if spare else "no fault tolerance"
     count = up if connected == view.voters_up else f"{connected}/{total} connected"
-    if connected == total and not view.link_faults and not view.other_faults:
+    if connected == total and not view.faults:
         return Health("Healthy", f"leader {name}, {count}, {tolerance}", Style.GOOD)
-    if view.other_faults or any(group.kind == "degraded" for group in view.link_faults):
+    if not all(fault.is_cut for fault in view.faults):
         tolerance = "faults in effect"  # the servers with those faults may be unable to commit
     return Health("Degraded", f"leader {name}, {count}, {tolerance}", Style.WARNING)
 
@@ -82,11 +82,11 @@ def _repair(view: ClusterView, leader: ServerView, spec: ClusterSpec) -> str:
     if view.stopped and view.stopped[0].role == PAUSED:
         return f"Press [r] to resume {view.stopped[0].name}."
     if view.link_faults:
-        if view.stopped:  # healing skips the servers that aren't running
+        if view.stopped:
             return f"Press [r] to restart {view.stopped[0].name}, then [h] to heal the links."
         return "Press [w] to write and watch the lag, then [h] to heal the links."
-    if view.other_faults:
-        return "Clear the remaining faults in the web UI."
+    if view.faults:
+        return "To clear the remaining faults, run: raftsim cluster heal -all"
     if spec.program:
         return ""
     if view.waiting_to_vote:

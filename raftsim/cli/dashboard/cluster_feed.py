@@ -4,19 +4,17 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from itertools import takewhile
 from typing import Final, NamedTuple, Self
 
 from raftsim.cli.dashboard.cluster_view import ClusterView, build_view
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.cluster_faults import ServerFaults, server_changes, server_faults
-from raftsim.local_cluster.local_node import ClusterNode, faults_file_of
+from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.local_cluster.status_changes import Change
 from raftsim.local_cluster.supervise import watch_changes
-from raftsim.trace.sentences import phrase, quorum_change
-from raftsim.trace.server_names import Names
+from raftsim.trace.sentences import quorum_change
 
 MAX_EVENTS: Final = 200
 _PRE_VOTE_LABELS: Final = ("PRE-CANDIDATE", "FOLLOWER")  # a server that loses a pre-vote alternates between these
@@ -103,9 +101,8 @@ class ClusterFeed:
         changes = watcher.changes()
         voters_after = sum(member.voter for member in watcher.members)
         self.add_events(*(with_quorum(change, voters_before, voters_after) for change in changes))
-        other_faults = [fault for node in list(self._cluster.nodes.values()) for fault in _server_faults(node)]
-        plans = self._cluster.plan.nodes
-        return build_view(plans, watcher.statuses, watcher.members, watcher.link_faults, other_faults, previous)
+        plans, faults = self._cluster.plan.nodes, faults_in_effect(self._cluster)
+        return build_view(plans, watcher.statuses, watcher.members, watcher.link_faults, faults, previous)
 
     def _poll(self) -> None:
         while not self._stopped.wait(_BUSY_POLL_S):
@@ -119,11 +116,3 @@ class ClusterFeed:
             self._cluster.serve_requests()
         # On Linux, a server is killed when the thread that started it exits, which would prevent a graceful stop.
         threading.Event().wait()
-
-
-def _server_faults(node: ClusterNode) -> Iterator[str]:
-    now_s = time.monotonic()
-    for words in server_changes(node.plan.name, ServerFaults(), server_faults(node), 0.0, now_s):
-        yield phrase("fault", words[0], [word.removesuffix(".0") for word in words], Names({}))
-    if faults_file_of(node).get("holds"):
-        yield f"messages to {node.plan.name} are held"

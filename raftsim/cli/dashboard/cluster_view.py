@@ -10,6 +10,7 @@ from raftsim.agent.process import DEAD, PAUSED
 from raftsim.local_cluster.cluster import leader_of
 from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.cluster_status import Membership, NodeStatus
+from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.link_fault_groups import LinkFaultGroup
 from raftsim.local_cluster.product_node import Member
 
@@ -54,7 +55,7 @@ class ClusterView:
     voter_count: int  # includes `unknown_peers`
     unknown_peers: tuple[str, ...]  # the addresses of peers that aren't among the demo's servers
     link_faults: tuple[LinkFaultGroup, ...]
-    other_faults: tuple[str, ...]  # descriptions of disk, clock, and message faults
+    faults: tuple[InjectedFault, ...]
     cursor: str = ""  # the name of the selected server, if any
 
     @property
@@ -114,7 +115,7 @@ def build_view(
     statuses: Sequence[NodeStatus],
     members: Sequence[Member],
     link_faults: Sequence[LinkFaultGroup] = (),
-    other_faults: Sequence[str] = (),
+    faults: Sequence[InjectedFault] = (),
     previous: ClusterView | None = None,
 ) -> ClusterView:
     """Combine the observations of a cluster.
@@ -146,7 +147,7 @@ def build_view(
         voter_count=sum(member.voter for member in members),
         unknown_peers=tuple(member.address for member in members if member.id not in known_ids),
         link_faults=tuple(link_faults),
-        other_faults=tuple(other_faults),
+        faults=tuple(faults),
     )
 
 

@@ -21,7 +21,6 @@ from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.shell_commands import Command, wrap_command
 from raftsim.cli.printing.change_output import change_style
 from raftsim.cli.printing.terminal import Style, role_style
-from raftsim.local_cluster.status_changes import describe_links
 
 KEY_HELP: Final = {
     Key.KILL: "Kill the leader",
@@ -87,11 +86,7 @@ def faults(view: ClusterView) -> Iterator[tuple[str, Style]]:
     for server in view.servers:
         if not server.is_responding and server.membership.is_member:
             yield f"{server.name} is {server.role}", role_style(server.role)
-    for group in view.link_faults:
-        links = describe_links(group)
-        descriptions = {"isolated": f"{links} is isolated", "partition": f"partition {links}", "cut": f"{links} is cut"}
-        yield descriptions.get(group.kind, f"{links}: {group.setting}"), Style.WARNING
-    yield from ((description, Style.WARNING) for description in view.other_faults)
+    yield from ((fault.describe(), Style.WARNING) for fault in view.faults)
     yield from ((f"peer {address} isn't a demo server", Style.WARNING) for address in view.unknown_peers)
 
 

@@ -46,6 +46,9 @@ PHRASES: Final = {
     "cluster node pause": ("freeze|suspend|hang",),
     "cluster node resume": ("unpause|unfreeze|thaw|wake|continue",),
     "cluster node isolate": ("partition|disconnect|cut|split|netsplit", "network partition|disconnect|split"),
+    "cluster link": ("latency|delay|lag|jitter|loss|bandwidth|throttle|clog|toxic", "slow link|network"),
+    "cluster node disk": ("stall|fsync",),
+    "cluster node clock": ("skew|drift",),
     "operator raft list-peers": (
         "peer|leader|voter|quorum",
         "list|ls|show|get|status|who peer|leader|voter",

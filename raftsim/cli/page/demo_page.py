@@ -7,6 +7,8 @@ from contextlib import contextmanager
 
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.cli.page.tour_traces import tour_trace
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
 from raftsim.web.page_server import Feed, PageServer
 
@@ -19,15 +21,19 @@ def serve_page(
     past: TimeTravel | None = None,
     *,
     link: Callable[[str], None] = lambda _: None,
+    cluster: LocalCluster | None = None,
 ) -> Iterator[str]:
     """Serve the web UI and yield its URL.
 
     The UI shows the events from `feed`. Its buttons use `runner` to run steps, `clock` to pause time, and `past` to
-    rewind. `link` is called with the read-only URL, which has no token.
+    rewind. `link` is called with the read-only URL, which has no token. The UI lists the faults of a live `cluster`.
     """
     # Searches operate on the steps that users ran through the runner.
     search = BackgroundCommands() if runner else None
-    with PageServer(0, feed=feed, runner=runner, tour=tour_trace, clock=clock, past=past, search=search) as server:
+    faults = (lambda: [fault.plain() for fault in faults_in_effect(cluster)]) if cluster else None
+    with PageServer(
+        0, feed=feed, runner=runner, tour=tour_trace, clock=clock, past=past, search=search, faults=faults
+    ) as server:
         link(server.url.partition("#")[0])
         yield server.url
 

@@ -25,7 +25,7 @@ from raftsim.ops.why.commands import api_command
 
 _TITLES: Final = {
     Action.RESUME: "Resume {}",
-    Action.HEAL: "Heal all links, and clear any other injected faults",
+    Action.HEAL: "Clear all injected faults",
     Action.START: "Start {}",
     Action.ANNOUNCE: "Tell another member about {}'s new address",
     Action.STOP: "Stop {}",
@@ -128,7 +128,7 @@ class RecoveryDialog:
     def _commands(self, step: Step) -> list[str]:
         directory = self._cluster.directory
         if not step.server:
-            return [cluster_command(directory, "heal")] if step.action is Action.HEAL else []
+            return [cluster_command(directory, "heal", "-all")] if step.action is Action.HEAL else []
         node = self._cluster.nodes[step.server]
         peers = shlex.quote(str(peers_path(node)))
         point_shell = f'eval "$({cluster_command(directory, "env")})"'

@@ -38,8 +38,11 @@ class SkewClock(ClockFault):
     name = "clock"
     requires_a_parameter = True
 
-    rate: float | None = field(default=None, metadata=parameter(Number("rate", 1 / MAX_RATE, MAX_RATE)))
-    jump_s: float = field(default=0.0, metadata=parameter(Duration("jump")))
+    rate: float | None = field(
+        default=None,
+        metadata=parameter(Number("rate", 1 / MAX_RATE, MAX_RATE, help="Run the clock at N times normal speed.")),
+    )
+    jump_s: float = field(default=0.0, metadata=parameter(Duration("jump", help="Move the clock forward.")))
 
     def inject(self, world: Clocks, earlier: Sequence[ClockFault], /) -> Effect:
         rate = _combined_rate([*earlier, self])

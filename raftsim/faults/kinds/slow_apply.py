@@ -23,7 +23,7 @@ class SlowApply(ServerFault[StateMachines]):
     needs = Needs.RAFTSIM_SERVER
     in_background = False
 
-    apply_s: float = field(metadata=parameter(Duration("apply")))
+    apply_s: float = field(metadata=parameter(Duration("apply", help="The time that each entry takes.")))
 
     def inject(self, world: StateMachines, _earlier: Sequence[SlowApply], /) -> Effect:
         return Effect(world.slow_apply(self.server, self.apply_s), "the server didn't apply any entries")

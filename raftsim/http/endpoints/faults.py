@@ -22,14 +22,14 @@ def link_fault(request: HttpRequest, info: ServerInfo) -> HttpResponse:
 
 
 def fault(request: HttpRequest, info: ServerInfo) -> HttpResponse:
-    """Report the effects of the injected faults so far. PUT changes the faults first."""
+    """Report the injected faults and their effects so far. PUT changes the faults first."""
     faults = _allowed_faults(request, info)
     if request.method == "PUT":
         try:
             faults.change(decode_body(request, "raftsim.Fault"))
         except ValueError as error:
             raise HttpError(400, str(error)) from None
-    return json_response(request, faults.report())
+    return json_response(request, {**faults.report(), "active": faults.active()})
 
 
 def _allowed_faults(request: HttpRequest, info: ServerInfo) -> Faults:

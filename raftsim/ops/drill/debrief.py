@@ -35,6 +35,8 @@ _ACTION_LABELS: Final = {
     action_log.READDRESS: "moved",
     Isolate.name: "isolated",
     action_log.HEAL: "healed all links via",
+    action_log.CLEAR: "cleared all faults",
+    action_log.STEP: "changed the faults on",
 }
 
 
@@ -120,7 +122,7 @@ def debrief(record: DrillRecord, events: Sequence[HistoryEvent], ended: float, m
 def _text(event: HistoryEvent) -> str:
     """Return the timeline entry for an action, a write request, or a new leader. Returns "" for any other event."""
     if event.what in _ACTION_LABELS:
-        return f"{_ACTION_LABELS[event.what]} {event.node}"
+        return f"{_ACTION_LABELS[event.what]} {event.node}".rstrip()
     if event.what == history.RECOVERY:
         return f"{event.node} started from its peers.json"
     if event.what == history.ROLE:

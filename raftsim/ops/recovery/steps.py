@@ -23,12 +23,12 @@ from raftsim.agent.peers_json import (
     complete_interrupted_recovery,
     format_peers_json,
 )
-from raftsim.agent.process import DEAD
 from raftsim.agent.server_files import write_durably
 from raftsim.base.mount_points import LOST_AND_FOUND
+from raftsim.local_cluster.clear_faults import clear_faults
 from raftsim.local_cluster.cluster import READY_TIMEOUT_S, LocalCluster, leader_of
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.local_node import ClusterNode, faults_file_of, write_atomically
+from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.network.addresses import split_address
 from raftsim.raft.config import Server
 from raftsim.server.storage.file_system import OS_FILES
@@ -36,7 +36,6 @@ from raftsim.server.storage.layout import check_links
 
 MEMBERS: Final = "/v1/raftsim/members"
 POLL_S: Final = 0.1
-_NO_FAULTS: Final = {"links": {}, "holds": {}, "disk": {}, "clock": {}, "apply_s": 0}
 _REQUEST_TIMEOUT_S: Final = 10.0
 
 
@@ -70,7 +69,8 @@ def perform(cluster: LocalCluster, step: Step) -> None:
         case Action.RESUME:
             cluster.resume(name)
         case Action.HEAL:
-            _clear_faults(cluster)
+            for unresponsive in clear_faults(cluster):
+                cluster.stop_node(unresponsive)
         case Action.START | Action.APPLY_PEERS:
             cluster.restart(name)
         case Action.ANNOUNCE:
@@ -117,20 +117,6 @@ def require_cluster(cluster: LocalCluster) -> None:
     """Raise ClusterError if the cluster is gone. A drill destroys its cluster as soon as it's healthy."""
     if not cluster.directory.exists():
         raise ClusterError(f"cluster {cluster.directory.name} has shut down, along with its servers")
-
-
-def _clear_faults(cluster: LocalCluster) -> None:
-    for name, node in cluster.nodes.items():
-        stored = faults_file_of(node)
-        if stored.keys() & _NO_FAULTS.keys():
-            kept = {key: value for key, value in stored.items() if key not in _NO_FAULTS}
-            write_atomically(node.faults_path, json.dumps(kept))
-        if node.state() != DEAD:
-            try:
-                node.change_faults(_NO_FAULTS, cluster.credentials)
-            except ClusterError:  # It doesn't respond. Its next process won't have the faults.
-                cluster.stop_node(name)
-    cluster.heal()
 
 
 def _announce(cluster: LocalCluster, name: str, addresses: tuple[str, ...]) -> None:

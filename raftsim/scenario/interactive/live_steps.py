@@ -15,14 +15,15 @@ from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.faults.table import out_of_service
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
+from raftsim.local_cluster.cluster_faults import link_faults
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.link_fault_groups import CUT, LinkFaults
 from raftsim.scenario.interactive.recorded_steps import cluster_section
 from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.yaml_output import Document, Step
-from raftsim.scenario.live.live_faults import LiveFaults
+from raftsim.scenario.live.attached_faults import AttachedFaults
 from raftsim.scenario.live.live_target import LiveTarget
 
 SLACK: Final = 1.0
@@ -48,7 +49,7 @@ class LiveInteractiveSteps:
     def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
         self._head = {"cluster": cluster_of(cluster.plan.spec)}
-        self._faults = LiveFaults(cluster, scenario_from_head({"name": NAME, **self._head}, NAME))
+        self._faults = AttachedFaults(cluster, scenario_from_head({"name": NAME, **self._head}, NAME))
         self._target: LiveTarget | None = None
         self._steps: InteractiveSteps | None = None
         self._last_faults = ObservedFaults()  # as of the last step
@@ -83,6 +84,7 @@ class LiveInteractiveSteps:
             self._target = LiveTarget(self._cluster, self._faults, 0, SLACK)
             spec = self._cluster.plan.spec
             self._steps = InteractiveSteps(self._target, self._head, acl=spec.acl, on=spec.program)
+        self._faults.reload()
         links = link_faults(self._cluster)
         table = self._faults.table
         if not links:

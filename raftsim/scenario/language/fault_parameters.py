@@ -48,6 +48,10 @@ def read_parameters(block: Block, parameters: Mapping[str, Parameter], optional:
     }
 
 
+def parameter_reader(parameter: Parameter) -> Callable[[Field], object]:
+    return _syntax(parameter).read
+
+
 def _syntax(parameter: Parameter) -> _Syntax:
     match parameter:
         case Duration(may_be_infinite=True):

@@ -15,12 +15,12 @@ from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode, write_atomically
+from raftsim.local_cluster.node_faults import EXIT_TIMEOUT_S, Sections, send_faults, store_faults
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
-from raftsim.server.faults.fault_json import plain_model
+from raftsim.server.faults.fault_json import parse_model, plain_model
 from raftsim.server.faults.link_model import Link, NetworkModel
 
 FOREVER_S: Final = 1e12  # JSON has no infinity
-EXIT_TIMEOUT_S: Final = 10.0  # how long a process may take to exit after it stops serving
 # Keys are (link, src ID, dst ID, effect), (disk, name, fault), (slow, name), and (messages,).
 Counts = Counter[tuple[str, ...]]
 
@@ -36,6 +36,20 @@ class DesiredFaults:
     disk: dict[str, Any] = field(default_factory=dict)
     dial: ClockModel = TRUE_CLOCK
     apply_s: float = 0.0
+
+    @classmethod
+    def parse(cls, sections: Sections) -> DesiredFaults:
+        """Reverse `plain`. Raises AttributeError, TypeError, or ValueError for malformed sections."""
+        links, clock = sections.get("links", {}), sections.get("clock")
+        return cls(
+            cuts={(src, dst) for src, dst in links.get("cuts", ())},
+            clogs={(src, dst): until for src, dst, until in links.get("clogs", ())},
+            models={peer: parse_model(model) for peer, model in links.get("models", {}).items()},
+            holds=dict(sections.get("holds", {})),
+            disk=dict(sections.get("disk", {})),
+            dial=ClockModel(**clock) if clock else TRUE_CLOCK,
+            apply_s=sections.get("apply_s", 0.0),
+        )
 
     def plain(self) -> dict[str, Any]:
         """Return the faults in the format that a server's HTTP API accepts."""
@@ -56,12 +70,12 @@ class LiveFaultState:
     """The fault state of a live cluster. Methods raise ClusterError if a running server rejects its faults."""
 
     def __init__(self, cluster: LocalCluster, settings: Mapping[str, Any]) -> None:
-        self._settings = settings  # applied to every server at startup
+        # The settings that every server applies at startup, or None if another process owns the servers' files.
+        self.settings: Mapping[str, Any] | None = settings
         self.desired: dict[str, DesiredFaults] = {}
         self.counts_effects = True  # whether to query the servers for their counts
         self.records_leadership = False  # whether the servers that start from now on keep a leadership log
         self._cluster = cluster
-        self._pending: dict[str, set[str]] = {}  # fault sections that haven't been sent to paused servers yet
         self._reports: dict[str, dict[str, Any]] = {}  # the latest report from each running server
         self._past_counts: Counts = Counter()  # effects counted by processes that have exited
         self._stopped_by_step: set[str] = set()  # servers that a step killed or stopped
@@ -69,19 +83,12 @@ class LiveFaultState:
 
     def push(self, names: Collection[str], *sections: str) -> None:
         """Send the given sections of the desired faults to the given servers."""
+        changes = {name: {section: self.desired[name].plain()[section] for section in sections} for name in names}
         for name in names:  # A product's relays read every server's file, even if that server is paused or down.
-            self.write(name)
+            store_faults(self._cluster.nodes[name], changes[name])
         for name in names:
-            state = self._cluster.nodes[name].state()
-            if state == RUNNING:
-                desired = self.desired[name].plain()
-                self.send(name, {section: desired[section] for section in sections})
-            elif state != DEAD:
-                self._pending.setdefault(name, set()).update(sections)
-
-    def apply_pending(self, name: str) -> None:
-        """Send a resumed server the changes that it missed while paused."""
-        self.push([name], *self._pending.pop(name, ()))
+            if report := send_faults(self._cluster.nodes[name], changes[name], self._cluster.credentials):
+                self._reports[name] = report
 
     def send(self, name: str, desired: Mapping[str, Any]) -> None:
         """Send a one-off request to a running server, and store the effect report that it returns.
@@ -98,8 +105,11 @@ class LiveFaultState:
 
     def write(self, name: str) -> None:
         """Write the faults to the file that the server reads on startup."""
-        document = {"settings": self._settings, **self.desired[name].plain()}
-        write_fault_file(self._cluster.nodes[name], document, records_leadership=self.records_leadership)
+        node, sections = self._cluster.nodes[name], self.desired[name].plain()
+        if self.settings is None:
+            store_faults(node, sections)
+        else:
+            write_fault_file(node, {"settings": self.settings, **sections}, records_leadership=self.records_leadership)
 
     # Process lifecycle
 
@@ -113,7 +123,6 @@ class LiveFaultState:
         if name not in self._stopped_by_step:
             self._exit_counts[name] += 1
         self._stopped_by_step.discard(name)
-        self._pending.pop(name, None)
         self._past_counts += _counts(name, self._reports.pop(name, {}))
 
     def unexpected_exits(self, name: str) -> int:

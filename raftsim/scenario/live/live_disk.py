@@ -7,11 +7,11 @@ import time
 from raftsim.faults.fault import EffectCount
 from raftsim.faults.kinds.disks import Disk
 from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.log_corruption import corrupt_log
 from raftsim.scenario.live.fault_state import FOREVER_S, LiveFaultState
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.fault_json import plain_delay
 from raftsim.server.faults.file_faults import MUTATING
-from raftsim.server.storage.layout import WAL
 from raftsim.sim.disk import DiskModel
 
 
@@ -46,15 +46,8 @@ class LiveDisk(Disk):
         return self._change("fill", room=room)
 
     def rot_log(self, offset: int) -> EffectCount:
-        oldest = min((self._node.raft_dir / WAL).iterdir(), default=None)
-        if oldest is None or offset >= oldest.stat().st_size:
-            raise ValueError(f"the log has no durable byte at offset {offset}")
         has_exited = self._watch_exits()  # the next start fails on the corrupt log
-        with oldest.open("r+b") as file:
-            file.seek(offset)
-            byte = file.read(1)[0]
-            file.seek(offset)
-            file.write(bytes([byte ^ 1]))
+        corrupt_log(self._node, offset)
         return has_exited
 
     def repair(self) -> None:

@@ -20,6 +20,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_faults import LocalFaults
 from raftsim.network.addresses import endpoint
+from raftsim.network.faults import MAX_APPLY_S
 from raftsim.products.hashicorp.gossip_node import GossipNode
 from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
@@ -68,8 +69,7 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
         self._cuts: set[tuple[str, str]] = set()
         self._changes: LinkChanges = {}  # link model changes from active faults
         self._disk = scenario.disks.model if scenario.disks.given else None
-        for name in cluster.nodes:
-            self._prepare_server(name)
+        self._prepare_servers()
 
     # Links
 
@@ -175,10 +175,6 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
             # The server found a problem on its disk and refused to start, which the scenario may expect.
             self.start_failures[name] = str(error)
 
-    def resume(self, name: str) -> None:
-        super().resume(name)
-        self.fault_state.apply_pending(name)
-
     def wipe(self, name: str) -> EffectCount:
         self.fault_state.before_stop(name)
         had_log = super().wipe(name)
@@ -207,6 +203,8 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
             call(self.cluster.nodes[name], Call("PUT", f"/v1/agent/join?{query}"), self.cluster.credentials)
 
     def slow_apply(self, name: str, apply_s: float) -> EffectCount:
+        if apply_s > MAX_APPLY_S:  # The server would reject its faults.json, and fail to start.
+            raise ValueError(f"a live server can take at most {MAX_APPLY_S:g}s to apply an entry, got {apply_s:g}s")
         before = self.fault_state.counts()["slow", name]
         self._desired[name].apply_s = apply_s
         self.fault_state.push([name], "apply_s")
@@ -226,6 +224,10 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
         servers = [(Server(plan.id, plan.rpc_address), is_voter) for plan, is_voter in plans]
         path.write_text(format_peers_json(servers, self.cluster.plan.spec.raft_protocol))
         return lambda: not path.exists()
+
+    def _prepare_servers(self) -> None:
+        for name in self.cluster.nodes:
+            self._prepare_server(name)
 
     def _prepare_server(self, name: str) -> None:
         """Write the initial fault file for a server that is about to start, and update the other servers' files."""

@@ -8,6 +8,7 @@ from raftsim.cli.dashboard.advice import health, next_step
 from raftsim.cli.dashboard.cluster_view import ClusterView
 from raftsim.cli.dashboard.keyboard import Key
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.injected_fault import InjectedFault
 from tests.cli.dashboard.views import view_of
 
 HEALTHY = "leader follower follower"
@@ -23,7 +24,10 @@ HEALTHY = "leader follower follower"
         (view_of(HEALTHY, isolated="n1"), "No quorum: leader n1 reaches 1/3 servers, 2 required"),
         (view_of(HEALTHY, isolated="n3"), "Degraded: leader n1, 2/3 connected, no fault tolerance"),
         (view_of("stale leader follower", isolated="n1"), "Degraded: leader n2, 2/3 connected, no fault tolerance"),
-        (view_of(HEALTHY, other_faults=["n1's disk stalls"]), "Degraded: leader n1, 3/3 servers up, faults in effect"),
+        (
+            view_of(HEALTHY, other_faults=[InjectedFault("hold", (("n1",),))]),
+            "Degraded: leader n1, 3/3 servers up, faults in effect",
+        ),
         (view_of("dead follower candidate"), "No leader: waiting for an election, 2/3 servers up"),
         (view_of("dead dead pre-candidate"), "No leader: quorum lost (1/3 servers up, 2 required)"),
     ],

@@ -13,6 +13,7 @@ from raftsim.cli.dashboard.actions import Outcome
 from raftsim.cli.dashboard.cluster_feed import Event
 from raftsim.cli.dashboard.drawing import ASCII, UNICODE, Canvas, Symbols
 from raftsim.cli.dashboard.layout import Frame, render, rows_of
+from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.status_changes import Change
 from tests.cli.dashboard.views import view_of
 
@@ -28,7 +29,7 @@ FRAME = Frame(
 )
 CROWDED = replace(
     FRAME,
-    view=view_of("follower " * 22 + "dead paused leader", other_faults=[UNTRUSTED] * 9),
+    view=view_of("follower " * 22 + "dead paused leader", other_faults=[InjectedFault("hold", ((UNTRUSTED,),))] * 9),
     events=(Event(0.0, Change("n1", "DOWN", UNTRUSTED)),) * 50,
     report=Report(UNTRUSTED, ("curl", f"--cert /{'long' * 30}", "URL"), Outcome.UNKNOWN),
 )

@@ -11,6 +11,7 @@ from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.cli.dashboard.cluster_view import ClusterView, build_view
 from raftsim.local_cluster.cluster_spec import ClusterSpec, make_plan
 from raftsim.local_cluster.cluster_status import NodeStatus
+from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.link_fault_groups import group_link_faults
 from raftsim.local_cluster.product_node import Member
 
@@ -21,7 +22,7 @@ def view_of(
     isolated: str = "",
     removed: str = "",
     cursor: str = "",
-    other_faults: Sequence[str] = (),
+    other_faults: Sequence[InjectedFault] = (),
     previous: Any = None,
 ) -> ClusterView:
     """`roles` has a word for each server: a role, "stale" for the previous term's leader, or a process state."""
@@ -39,5 +40,6 @@ def view_of(
     names = [plan.name for plan in plans]
     cuts = {(src, dst): "cut" for src in names for dst in names if src != dst and isolated in (src, dst)}
     members = [Member(plan.id, plan.rpc_address, voter=True) for plan in plans if plan.name != removed]
-    view = build_view(plans, statuses, members, group_link_faults(cuts, names), other_faults, previous)
+    faults = [*([InjectedFault("isolate", ((isolated,),))] if isolated else []), *other_faults]
+    view = build_view(plans, statuses, members, group_link_faults(cuts, names), faults, previous)
     return replace(view, cursor=cursor)

@@ -10,6 +10,7 @@ import { urlValue } from "../page/url_state.js";
 import { lastOutage } from "../run/outage.js";
 import { LEADER_ACTIONS, repairs, splitVote } from "./cluster_actions.js";
 import { cancelLast, doAfterDelay } from "./delayed_actions.js";
+import { showFaults } from "./fault_list.js";
 import { MessageControls } from "./message_controls.js";
 import { PartitionControls } from "./partition_controls.js";
 import { ReadOnlyNotice } from "./read_only_notice.js";
@@ -49,6 +50,7 @@ export class ActionsPanel {
     this.now = now;
     this.choose = choose;
     void this.#start();
+    void showFaults();
   }
 
   async #start() {

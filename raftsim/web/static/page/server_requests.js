@@ -89,6 +89,12 @@ export const fetchActions = async () => (host.acts && live ? host.ask("actions")
 /** Return whether the running cluster is simulated. This doesn't require the token. @returns {Promise<boolean>} */
 export const fetchIsSimulated = async () => host === siteFolder || !!(await host.ask("cluster")).simulated;
 
+/**
+ * Fetch the faults in effect. The result is empty unless the cluster is live.
+ * @returns {Promise<{faults?: {description: string}[], error?: string}>}
+ */
+export const fetchFaults = async () => (host === pageServer && live ? host.ask("faults") : {});
+
 /** Run one step on the cluster. @type {(step: Step) => Promise<Answer>} */
 export const doStep = (step) => host.ask("do", step);
 

@@ -1,0 +1,47 @@
+"""Clear every injected fault in a local cluster, for `cluster heal -all` and `cluster recover`."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+
+from raftsim.agent.process import PAUSED
+from raftsim.local_cluster import action_log
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.log_corruption import restore_log
+from raftsim.local_cluster.node_faults import NO_FAULTS, Sections, read_faults, send_faults, store_faults
+from raftsim.server.faults.clock_model import ClockModel
+
+
+def clear_faults(cluster: LocalCluster) -> list[str]:
+    """Clear the faults and resume the paused servers. Servers that are down stay down.
+
+    Return the running servers that didn't respond. Their next processes won't have the faults.
+    """
+    for node in cluster.nodes.values():
+        restore_log(node)
+        store_faults(node, NO_FAULTS)
+    action_log.note(cluster.directory, action_log.Action(time.time(), action_log.CLEAR, ""))
+    unresponsive = []
+    without_clock = {section: value for section, value in NO_FAULTS.items() if section != "clock"}
+    for name, node in cluster.nodes.items():
+        try:
+            send_faults(node, without_clock, cluster.credentials)
+            if node.state() == PAUSED:
+                with suppress(ClusterError):  # A disk fault may stop it first.
+                    cluster.resume(name)
+            send_faults(node, _steady_clock(node, cluster), cluster.credentials)
+        except ClusterError:
+            unresponsive.append(name)
+    return unresponsive
+
+
+def _steady_clock(node: ClusterNode, cluster: LocalCluster) -> Sections:
+    """Restore the clock's rate but keep its offset, because setting it back would delay the server's timers."""
+    clock = read_faults(node, cluster.credentials).get("clock")
+    if not clock or clock["rate"] == 1:
+        return {}
+    now_s = time.monotonic()
+    return {"clock": {"set_at": now_s, "shown": ClockModel(**clock).reading_at(now_s), "rate": 1}}
