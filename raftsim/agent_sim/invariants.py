@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from raftsim.check.all_checkers import Checkers
+from raftsim.check.all_checkers import INVARIANTS, Checkers
 from raftsim.check.expected_state import ExpectedServer, Limits
 from raftsim.check.server_errors import NoException
 from raftsim.check.violation import Violation
@@ -38,6 +38,7 @@ class Invariants:
         self.limits = Limits(
             Settings().max_uncommitted_bytes, node_settings.max_command_bytes, node_settings.max_pending_requests
         )
+        self.checked = INVARIANTS
         self.histories: dict[str, Checkers] = {}
         self.violations: list[Violation] = []
         self.first_checked: dict[str, float] = {}
@@ -105,7 +106,7 @@ class Invariants:
         return self._names[server_id]
 
     def _new_checkers(self) -> Checkers:
-        checkers = Checkers(self._names, limits=self.limits)
+        checkers = Checkers(self._names, self.checked, self.limits)
         checkers.violations = self.violations
         checkers.first_checked = self.first_checked
         return checkers

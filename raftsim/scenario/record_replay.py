@@ -61,6 +61,10 @@ def replay(
                 f"{path}:1: error: can't replay a trace recorded from a program. Run {header.file} again instead"
             )
         scenario = parse(header.scenario, header.file)
+        if scenario.previous_machine is not None:  # `machine` only allows one of the two classes to run.
+            raise BadTrace(
+                f"{path}:1: error: can't replay a trace that has previous_machine. Run its scenario again instead"
+            )
         if isinstance(scenario.machine, NamedMachine) and absolute(machine) != absolute(scenario.machine.name):
             machine_name = printable(scenario.machine.name)
             raise BadTrace(

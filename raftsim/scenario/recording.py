@@ -11,7 +11,7 @@ from raftsim.agent.import_state_machine import name_of, relative_to
 from raftsim.scenario.language import python_values
 from raftsim.scenario.language.load import MAX_BYTES, parse
 from raftsim.scenario.language.problems import FieldError
-from raftsim.scenario.language.read_scenario import read_scenario
+from raftsim.scenario.language.read_scenario import MACHINE_KEYS, read_scenario
 from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_fields import Notes
 from raftsim.scenario.language.yaml_output import Step, write
@@ -46,8 +46,7 @@ class Recording:
             )
         head = dict(self._head)
         try:
-            if "machine" in head:
-                head["machine"] = relative_to(directory, name_of(head["machine"]))
+            head |= {key: relative_to(directory, name_of(head[key])) for key in MACHINE_KEYS if key in head}
             steps = [step() for step in self._steps]
         except (ConfigError, FieldError, OverflowError, TypeError) as error:
             raise ValueError(str(error)) from None

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from random import Random
 from typing import Final
 
-from raftsim.check.all_checkers import Checkers
+from raftsim.check.all_checkers import INVARIANTS, Checkers
 from raftsim.check.expected_state import Limits
 from raftsim.check.violation import Violation
 from raftsim.faults.fault import EffectCount
@@ -43,6 +43,7 @@ from raftsim.sim.sample_requests import Samples
 from raftsim.sim.server_config import Observer, RaftFactory, ServerConfig
 from raftsim.sim.server_identities import Identity, Members
 from raftsim.sim.simulation import PendingOutcome, Simulation
+from raftsim.sim.versions import INVARIANTS_ACROSS_VERSIONS
 from raftsim.trace.events import FAULT, OUTCOME, REQUEST, SERVER_EVENTS
 
 MAX_TIMERS: Final = 1000  # Maximum number of timers per caption. The oldest timers are omitted.
@@ -58,6 +59,7 @@ class World(Simulation[Host]):
     - `strict` raises InvariantViolated on the first violation. Otherwise, violations accumulate in `violations`.
     - `observers` are called with every Event, in order.
     - `machine` creates the state machine each time a server starts.
+    - `previous_machine` is an earlier version of `machine` that the servers start with. It requires `compared`.
     - `down` lists the servers that shouldn't be started.
     - `held` returns the initial contents of a server's disk, given the server name and the initial configuration.
     - `links` overrides `network` for individual one-way links, keyed by (src, dst) server names.
@@ -88,6 +90,7 @@ class World(Simulation[Host]):
         links: Mapping[tuple[str, str], NetworkModel] | None = None,
         disk: DiskModel | None = None,
         machine: Callable[[], Machine] = standard_machine,
+        previous_machine: Callable[[], Machine] | None = None,
         compared: bool = False,
         checkers: bool = True,
         judges: bool | None = None,
@@ -109,7 +112,8 @@ class World(Simulation[Host]):
             settings.max_uncommitted_bytes, node_settings.max_command_bytes, node_settings.max_pending_requests
         )
         is_checked = checkers if judges is None else judges
-        invariants = Checkers(self._members.names, limits=limits) if is_checked else None
+        checked = INVARIANTS if previous_machine is None else INVARIANTS_ACROSS_VERSIONS
+        invariants = Checkers(self._members.names, checked, limits) if is_checked else None
         super().__init__(
             names, seed=seed, network=network, checkers=invariants, strict=strict, observers=observers, slot_s=slot_s
         )
@@ -123,7 +127,7 @@ class World(Simulation[Host]):
         self.cluster_id = new_cluster_id(self._genesis.servers, str(Random(f"{seed}/cluster ID").getrandbits(64)))
         self._history = History(self.cluster_id)
         self._wiped: set[str] = set()  # servers that haven't started since they lost their data
-        self.reference = Reference(machine, self._report_mismatch) if compared else None
+        self.reference = Reference(machine, self._report_mismatch, previous_machine) if compared else None
         if self.reference is not None:
             self._listen(self.reference.observe, (REQUEST, OUTCOME))
         new_machine = (lambda _: machine()) if self.reference is None else self.reference.compared

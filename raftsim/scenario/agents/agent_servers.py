@@ -30,6 +30,7 @@ from raftsim.server.faults.link_model import NetworkModel, zoned
 from raftsim.sim import byte_store
 from raftsim.sim.reference_machine import EQUAL_ANSWERS, Reference
 from raftsim.sim.server_identities import Members
+from raftsim.sim.versions import INVARIANTS_ACROSS_VERSIONS
 from raftsim.trace.events import OUTCOME, REQUEST, WIPE, Event
 
 _BOOTSTRAP_S: Final = 1.0
@@ -53,7 +54,9 @@ class AgentServers:
         self.ids: dict[str, str] = {}
         self._names: dict[str, str] = {}  # by ID
         self.zone_of = dict(cluster.zone_of)
-        self.reference = Reference(scenario.machine, self._report_mismatch) if scenario.has_custom_machine else None
+        self.reference: Reference | None = None
+        if scenario.has_custom_machine:
+            self.reference = Reference(scenario.machine, self._report_mismatch, scenario.previous_machine)
         self.world = AgentWorld(
             cluster.names,
             seed=seed,
@@ -72,6 +75,8 @@ class AgentServers:
             cluster.node_settings.max_command_bytes,
             cluster.node_settings.max_pending_requests,
         )
+        if scenario.previous_machine is not None:
+            self.world.recorder.invariants.checked = INVARIANTS_ACROSS_VERSIONS
         for name in cluster.names:
             self._set_up(name, cluster.raft_protocol)
         self._listed = [

@@ -137,7 +137,7 @@ class _ClientGroup(TypedDict, total=False):
 
 
 class Head(TypedDict, total=False):
-    """The top-level scenario keys that configure a cluster, apart from `machine`."""
+    """The top-level scenario keys that configure a cluster, apart from its state machines."""
 
     name: str
     about: str
@@ -160,3 +160,4 @@ class Head(TypedDict, total=False):
 
 class HeadWithMachine(Head, total=False):
     machine: str | MachineFactory
+    previous_machine: str | MachineFactory

@@ -26,6 +26,7 @@ from raftsim.scenario.steps.attempts import AttemptRequest
 from raftsim.scenario.steps.basic_actions import Get, Put
 from raftsim.scenario.steps.scenario_parts import all_conditions
 from raftsim.server.requests import Command, Query
+from raftsim.sim.version_pair import require_adapter
 
 PROGRAM = ".py"
 MACHINE = "machine"
@@ -50,10 +51,20 @@ def with_machine(scenario: Scenario) -> Scenario:
             else:
                 scenario.machine.check_for_clients()
         except ConfigError as error:
-            lines = scenario.text.splitlines()
-            line = next((number for number, line in enumerate(lines, 1) if line.startswith(f"{MACHINE}:")), 1)
-            raise BadScenario(scenario.file, [Problem(line, 1, str(error))]) from None
+            raise _bad_key(scenario, MACHINE, error) from None
+    if scenario.previous_machine is not None:
+        try:
+            require_adapter(scenario.previous_machine())
+            require_adapter(scenario.machine())
+        except (ConfigError, TypeError) as error:
+            raise _bad_key(scenario, "previous_machine", error) from None
     return scenario
+
+
+def _bad_key(scenario: Scenario, key: str, error: Exception) -> BadScenario:
+    lines = scenario.text.splitlines()
+    line = next((number for number, line in enumerate(lines, 1) if line.startswith(f"{key}:")), 1)
+    return BadScenario(scenario.file, [Problem(line, 1, str(error))])
 
 
 def _sends_only_its_own_requests(scenario: Scenario) -> bool:

@@ -17,15 +17,18 @@ from raftsim.base.quoting import quoted
 from raftsim.base.tiers import Tier
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import FieldError
+from raftsim.scenario.language.read_scenario import MACHINE_KEYS
 from raftsim.scenario.language.yaml_output import flow, read
 from raftsim.scenario.language.yaml_parser import MAX_DEPTH, compose
 from raftsim.scenario.model.scenario_model import Scenario
 
 
 def with_resolved_machine_path(text: str, file: str) -> str:
-    """Return the scenario text with its custom state machine's path resolved for the working directory."""
-    machine = parse(text, file).machine
-    return override(text, [f"machine={json.dumps(machine.name)}"]) if isinstance(machine, NamedMachine) else text
+    """Return the scenario text with its custom state machines' paths resolved for the working directory."""
+    scenario = parse(text, file)
+    machines = {key: getattr(scenario, key) for key in MACHINE_KEYS}
+    paths = [f"{key}={json.dumps(each.name)}" for key, each in machines.items() if isinstance(each, NamedMachine)]
+    return override(text, paths) if paths else text
 
 
 def in_tier(scenario: Scenario, tier: Tier | None) -> Scenario:

@@ -42,6 +42,7 @@ CHOICE_KEYS: Final[dict[str, Schema]] = {  # keys of an entry in `vary`
     **{kind: {"type": "array", "minItems": 1} for kind in ("uniform", "choose", "subset")},
     "at_least": {"type": "integer"},
 }
+MACHINE_KEYS: Final = ("machine", "previous_machine")  # also the names of their fields in `Scenario`
 _NEEDS: Final = tuple(need.value for need in Need)
 _OPTIONAL: Final = (
     "election",
@@ -55,7 +56,7 @@ KEYS: Final[dict[str, Schema]] = {
     **dict.fromkeys(("about", "paper", "violates"), schemas.TEXT),
     "require_effects": schemas.BOOLEAN,
     "vary": schemas.map_of(object_with(CHOICE_KEYS)),
-    "machine": schemas.TEXT,
+    **dict.fromkeys(MACHINE_KEYS, schemas.TEXT),
     "tier": schemas.enum_of(TIERS),
     "cluster": object_with(read_cluster.KEYS),
     "settings": object_with(read_settings.SETTING_KEYS),
@@ -94,6 +95,8 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
     machine = block.get("machine", lambda field: _machine(field, file), standard_machine)
     if "machine" in block:
         cluster = read_cluster.with_frequent_snapshots(cluster)
+    elif "previous_machine" in block:
+        block.entries["previous_machine"][0].note("'previous_machine' requires 'machine' for the current version")
     cluster = block.get(
         "settings", lambda field: read_settings.settings(field.with_misplaced(_PLACES), cluster), cluster
     )
@@ -126,6 +129,7 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         always=block.get("always", lambda field: conditions(field, names), ()),
         expect=block.get("expect", lambda field: conditions(field, names, final=True), ()),
         machine=machine,
+        previous_machine=block.get("previous_machine", lambda field: _machine(field, file), None),
         needs=block.get("needs", lambda field: tuple(map(Need, _choices(field, _NEEDS))), ()),
         optional=block.get("optional", lambda field: _choices(field, _OPTIONAL), ()),
         requires_effects=block.get("require_effects", Field.boolean, default=True),

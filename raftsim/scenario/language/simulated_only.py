@@ -19,6 +19,8 @@ def only_simulated(scenario: Scenario) -> list[str]:
         keys.append("settings.stickiness")
     if scenario.cluster.acl:
         keys.append("cluster.acl")
+    if scenario.previous_machine is not None:
+        keys.append("previous_machine")
     keys += [key for key, kind in fault_kinds(scenario).items() if kind.needs is Needs.SIMULATION]
     for step in all_steps(scenario.steps):
         action = step.action

@@ -50,6 +50,7 @@ class Scenario:
     always: tuple[Condition, ...]  # must hold from the first step to the last
     expect: tuple[Condition, ...]
     machine: Callable[[], Machine] = standard_machine
+    previous_machine: Callable[[], Machine] | None = None  # the version that the servers start with
     on: str = ""  # the binary of a real product to run the scenario on (see live/on_product.py)
     needs: tuple[Need, ...] = ()  # what a real product must do (see live/premises.py)
     optional: tuple[str, ...] = ()  # the settings that a real product may ignore
