@@ -177,6 +177,9 @@ class WaitingServer(Contacts):
     def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None:
         self._node.request(request, done)
 
+    def request_snapshot(self, done: Callable[[Outcome], None]) -> None:
+        self._node.request_snapshot(done)
+
     def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None:
         self._node.clients_gone(waited)
 

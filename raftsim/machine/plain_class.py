@@ -37,6 +37,9 @@ class Adapter(Protocol):
     def watch_rejections(self, report: Callable[[str], None]) -> None:
         """From now on, describe to `report` each declared exception that wouldn't reach a caller as it was."""
 
+    def is_same_result(self, request: bytes | tuple[Any, ...], first: object, second: object) -> bool:
+        """Return whether a caller of this class gets equal values, or the same type of exception, from both results."""
+
     def show_result(self, result: object) -> str:
         """Format a result for a person."""
 

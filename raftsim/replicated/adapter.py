@@ -16,7 +16,7 @@ from raftsim.replicated.methods import QUERY, Method
 from raftsim.replicated.rejections import lost_in_transit
 from raftsim.replicated.schema import methods_of
 from raftsim.replicated.snapshot_reader import SnapshotReader
-from raftsim.replicated.values import codec_of, to_plain
+from raftsim.replicated.values import codec_of, pack, to_plain
 
 _SHOWN_BYTES: Final = 200
 
@@ -152,6 +152,17 @@ class ClassAdapter:
     def _check_rejection(self, error: Exception) -> None:
         if self._report_loss is not None and (loss := lost_in_transit(error)):
             self._report_loss(loss)
+
+    def is_same_result(self, request: bytes | tuple[Any, ...], first: object, second: object) -> bool:
+        def as_received(response: object) -> object:
+            rejection = method.decode_rejection(response)
+            return pack(to_plain(method.decode_result(response))) if rejection is None else type(rejection)
+
+        try:
+            method, _ = self._parse(request)
+            return as_received(first) == as_received(second)
+        except (InvalidRequest, ValueError):
+            return False
 
     def show_result(self, result: object) -> str:
         return methods.show_response(result)

@@ -33,6 +33,7 @@ from raftsim.sim.hash_seed_check import NOT_REPLAYED, hash_seed_dependence
 from raftsim.sim.machine_history import History, Replacement, describe_request, perform, unwrap_result
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
 from raftsim.sim.state_audit import StateAudit, state_or_none
+from raftsim.sim.versions import Versions
 from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.events import REQUEST, Event
 
@@ -47,15 +48,22 @@ class Reference:
     server's instance of the user's class after every command. `refusals` has notes for a run that passes.
     """
 
-    def __init__(self, new_machine: Callable[[], Machine], report: Callable[[str, str], None]) -> None:
+    def __init__(
+        self,
+        new_machine: Callable[[], Machine],
+        report: Callable[[str, str], None],
+        new_previous: Callable[[], Machine] | None = None,
+    ) -> None:
         self.index = 0  # the index of the last applied entry
         self._new_machine = new_machine
         self._machine = new_machine()
-        self.samples = Samples(self._machine)
+        # Clients use the previous version, because every server accepts its calls.
+        self.samples = Samples(self._machine if new_previous is None else new_previous())
         self.error: BaseException | None = None
         self.invariants: dict[str, Callable[[Any], object]] = {}
         self.refusals: dict[str, str] = {}  # the first for each method and type of exception
         self._skipped_replay = ""
+        self.versions = None if new_previous is None else Versions(new_previous, new_machine, self._fail, self.refusals)
         self._audit = StateAudit(self._machine, new_machine)
         self._replayed_index = 0
         self._report = report
@@ -68,7 +76,9 @@ class Reference:
 
     def compared(self, name: str) -> Machine:
         """Create a state machine for server `name` whose results are checked against the reference."""
-        return ComparedMachine(self._new_machine(), self, name)
+        machine = self._new_machine()
+        compared = ComparedMachine(machine, self, name)
+        return compared if self.versions is None else self.versions.machine_for(name, machine, compared)
 
     def users_object(self) -> Any:
         """Return the reference's instance of the user's class, which must not be changed."""
@@ -100,7 +110,11 @@ class Reference:
         if index in self._results:
             actual = unwrap_result(data, plain_answer(result))
             expected = unwrap_result(data, self._results[index])
-            self._compare(name, data, f"at index {index}", actual, expected, restored=restored)
+            if not self._is_from_previous_version(data, actual):
+                self._compare(name, data, f"at index {index}", actual, expected, restored=restored)
+
+    def _is_from_previous_version(self, data: bytes, result: Any) -> bool:
+        return self.versions is not None and (data, repr(result)) in self.versions.previous_results
 
     def check_state(self, name: str, machine: Machine, index: int, data: bytes, *, restored: bool) -> None:
         """Check a server's state, after `applied` has checked its result."""
@@ -217,7 +231,9 @@ class Reference:
         if data is None or subject.kind != OK or subject.reason == BAD_RESULT or self._ended:
             return
         result = plain_answer(subject.value)
-        if unwrap_command(data) is not None and (data, repr(result)) not in self._known_results:
+        if unwrap_command(data) is None or (data, repr(result)) in self._known_results:
+            return
+        if not self._is_from_previous_version(data, unwrap_result(data, result)):
             response = f"{unwrap_result(data, result)!r} to a client for '{request_text(data)}'"
             self._fail(event.node, f"{event.node} returned {response}, but that command never produced this result")
 

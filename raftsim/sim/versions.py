@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from raftsim.check.all_checkers import INVARIANTS
 from raftsim.check.logs import EqualSnapshots
-from raftsim.machine.base import Machine, Slices, apply_preparation, run_to_completion, snapshot_check
+from raftsim.machine.base import Machine, Slices, apply_preparation, read_back_check, run_to_completion, snapshot_check
 from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.sim.machine_history import describe_request, unwrap_result
 from raftsim.sim.sample_requests import plain_answer
@@ -23,7 +23,7 @@ CURRENT: Final = "current"
 UPGRADE: Final = "upgrade"
 ROLLBACK: Final = "rollback"
 # Two versions encode the same state differently, so their states are compared instead of their snapshots.
-INVARIANTS_ACROSS_VERSIONS: Final = tuple(invariant for invariant in INVARIANTS if invariant is not EqualSnapshots)
+INVARIANTS_ACROSS_VERSIONS: Final = tuple(each for each in INVARIANTS if each.name != EqualSnapshots.name)
 
 
 class Versions:
@@ -95,6 +95,11 @@ class VersionedMachine:
 
     def check_class_snapshot(self, state: Iterable[bytes]) -> Slices[None]:
         check = snapshot_check(self._running())
+        assert check is not None
+        return check(state)
+
+    def read_back(self, state: Iterable[bytes]) -> Slices[None]:
+        check = read_back_check(self._running())
         assert check is not None
         return check(state)
 

@@ -66,16 +66,28 @@ def _mutated_cluster_class(mutant: str) -> type[TestedCluster]:
 
 
 def start_example(
-    choices: ClusterChoices, head: Head, machine: str | MachineFactory, mutant: str, test_name: str = ""
+    choices: ClusterChoices,
+    head: Head,
+    machine: str | MachineFactory,
+    mutant: str,
+    test_name: str = "",
+    previous_machine: str | MachineFactory = "",
 ) -> TestedCluster:
     cluster_class = _mutated_cluster_class(mutant) if mutant else TestedCluster
     chosen: ClusterSection = {
         "nodes": choices["nodes"],
         "snapshot": {"threshold": choices["snapshot_threshold"], "trailing": 0},
     }
-    keys: HeadWithMachine = {"machine": machine, **head, "cluster": chosen | head.get("cluster", {})}
+    keys: HeadWithMachine = {
+        "machine": machine,
+        "previous_machine": previous_machine,
+        **head,
+        "cluster": chosen | head.get("cluster", {}),
+    }
     if not keys["machine"]:
         del keys["machine"]
+    if not keys["previous_machine"]:
+        del keys["previous_machine"]
     events = EventCounts()
     random_state = random.getstate()
     cluster = cluster_class._simulated(choices["seed"], _show_line, keys, [events])

@@ -23,7 +23,8 @@ _MAX_SWITCHES: Final = 6  # An example must stay short enough to be saved as a s
 
 def previous_methods(test: Any) -> list[Method]:
     """Return the previous version's methods that a test class derives calls to. Raises TypeError."""
-    methods = methods_of(type(require_adapter(factory_for(test.previous_machine)()).state))
+    state: Any = require_adapter(factory_for(test.previous_machine)()).state
+    methods = methods_of(state.__class__)
     names = list(methods) if test.derive_calls is True else [each.__name__ for each in test.derive_calls or ()]
     return [methods[name] for name in names if name in methods and not _has_own_rule(test, name)]
 

@@ -10,7 +10,7 @@ from functools import lru_cache
 from inspect import iscoroutinefunction, isfunction, isgeneratorfunction
 from itertools import compress
 from pathlib import Path
-from typing import ClassVar, Final, Unpack
+from typing import TYPE_CHECKING, ClassVar, Final, Unpack
 
 from hypothesis import Phase, settings
 from hypothesis import strategies as st
@@ -57,6 +57,9 @@ from raftsim.testing.tested_cluster import Step, TestedCluster
 from raftsim.testing.unused_names import unused_names
 from raftsim.testing.varied_setup import can_vary, varied_head
 
+if TYPE_CHECKING:
+    from raftsim.testing.rollout import Rollout
+
 _KEYS: Final = st.sampled_from(KEYS)
 _SERVER_NUMBERS: Final = st.integers(0, 8)
 _BUILT_IN_STEPS: Final = 18
@@ -99,6 +102,12 @@ class ClusterStateMachine(RuleBasedStateMachine):
     Add a rule that sends commands. The test fails if no example has an acknowledged command.
     """
 
+    previous_machine: ClassVar[str | MachineFactory] = ""
+    """The released version of a `Replicated` machine. The servers start with it, and are upgraded and rolled back.
+
+    The test fails if the two versions disagree on a result or on the state.
+    """
+
     derive_calls: ClassVar[bool | Sequence[Callable[..., object]]] = False
     """Whether to derive a rule for each command and query of a `Replicated` machine, or the methods to do that for."""
 
@@ -125,6 +134,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
 
     _coverage: ClassVar[CommandCoverage] = CommandCoverage("ClusterStateMachine")
 
+    _rollout: Rollout | None = None
+
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
         require_minimum()
@@ -132,6 +143,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
             from raftsim.testing.derived_rules import add_derived_rules  # noqa: PLC0415 - imports msgspec
 
             add_derived_rules(cls)
+        if cls.previous_machine:  # Another rule would change every other test's examples.
+            cls.switch_version = switch_version
         inherited = cls.TestCase.settings
         # The explain phase traces every line of the simulator. Reporting one bug makes it the one that's saved.
         cls.TestCase.settings = settings(
@@ -159,7 +172,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
         """Create the cluster for Hypothesis's choices. The steps that a failing test prints start with this call."""
         cls = type(self)
         head = varied_head(_head_of(cls), variant) if _is_varied(cls) else _head_of(cls)
-        cluster = start_example(choices, head, cls.machine, cls.mutant, cls.__name__)
+        cluster = start_example(choices, head, cls.machine, cls.mutant, cls.__name__, cls.previous_machine)
         arguments = {**choices, "variant": variant} if variant else choices
         cluster._expression = f"state.cluster_for({', '.join(f'{key}={value}' for key, value in arguments.items())})"
         recorder = cluster._recorder
@@ -172,6 +185,10 @@ class ClusterStateMachine(RuleBasedStateMachine):
         recorder.evidence.skipped_hooks.update(_skipped_hooks(cls))
         recorder.evidence.notes |= {note: note for note in _lost_features(self)}
         watch_replicas(self, cluster)
+        if cls.previous_machine:
+            from raftsim.testing.rollout import Rollout, previous_methods  # noqa: PLC0415 - imports msgspec
+
+            self._rollout = Rollout(cluster, previous_methods(cls))
         return cluster
 
     @initialize(cluster=_clusters())
@@ -253,6 +270,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
             if sys.exception() is self._outer_error:
                 self.cluster._recorder.source = BUILT_IN
                 self.cluster.repair()
+                if self._rollout is not None:
+                    self._rollout.end_example()
                 with self.cluster._recorder.attributing_to("check_final_state"):
                     self.check_final_state()
                 # The step is impossible if no command was acknowledged.
@@ -283,6 +302,14 @@ class ClusterStateMachine(RuleBasedStateMachine):
         else:
             show(f"To replay: {command}")
             show("The scenario omits your Python assertions. If one failed, rerun this test or paste the steps above.")
+
+
+@precondition(lambda test: test._rollout is not None and test._rollout.can_switch)
+@rule(server=_SERVER_NUMBERS)
+def switch_version(test: ClusterStateMachine, server: int) -> None:
+    """Upgrade a server, or roll it back if it's upgraded."""
+    assert test._rollout is not None
+    test._rollout.switch(server)
 
 
 def _head_of(test: type[ClusterStateMachine]) -> Head:

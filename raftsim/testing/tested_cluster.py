@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from math import ceil
 from typing import Any, Final
 
 from raftsim.faults.kinds.links import ClogLinks
 from raftsim.faults.table import ActiveFault, Repair
+from raftsim.replicated.calls import Call
 from raftsim.scenario import Cluster
+from raftsim.scenario.language.argument_types import Duration
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.language.write_faults import repair_step
 from raftsim.scenario.model import scenario_model
+from raftsim.scenario.model.variable_requests import ClientRequest
 from raftsim.scenario.steps.basic_actions import expect
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID, VACUOUS
+from raftsim.server.requests import Command, Outcome, Query
 from raftsim.storm.fault_menu import DRAWN_FAMILIES
 from raftsim.testing.evidence import BUILT_IN
 from raftsim.testing.evidence_recorder import EvidenceRecorder
@@ -35,6 +39,7 @@ class TestedCluster(Cluster):
         self._expression = ""  # the Python code that creates this cluster again
         self._storm_faults: list[ActiveFault] = []  # those that could keep a server from starting or catching up
         self._in_storm = False
+        self._before_request: Callable[[bytes | tuple[Any, ...]], None] = lambda _: None
         self._recorder = EvidenceRecorder(context)
         for condition in scenario.expect:
             self._recorder.require_check("expect", condition.text, "call check_expectations() at the end of the test")
@@ -98,6 +103,13 @@ class TestedCluster(Cluster):
             self._in_storm = False
         if unclogged_at > self.now:  # No repair ends a clog.
             self.run(f"{ceil(1000 * (unclogged_at - self.now))}ms")
+
+    def _submit(
+        self, request: ClientRequest, within: Duration, via: str | None, call: Call[Any] | None = None
+    ) -> Outcome:
+        if isinstance(request, Command | Query):
+            self._before_request(request.data if isinstance(request, Command) else request.query)
+        return super()._submit(request, within, via, call)
 
     def _execute(self, verb: str, value: Any, options: dict[str, Any]) -> tuple[str, ...]:
         # A test's requests should meet a storm's disk faults, but its own repairs can't know about them.

@@ -52,8 +52,7 @@ def test_a_compatible_version_is_deployed_and_rolled_back(tier):
     [
         (
             quotas.RaisedLimit,
-            r"""disagree on 'grant {"name":"a","amount":40}' .* {'amount': 30} in the previous version """
-            r"\(Quotas in quotas.py\), but {'amount': 40} in the current version \(RaisedLimit in quotas.py\)",
+            r"on 'grant .*40}' .* 30} in the previous version \(Quotas in quotas.py\), but .* 40} .*\(RaisedLimit in",
         ),
         (quotas.CountsCalls, r"disagree after 'grant .*: calls is 0 instead of 1\. .*\(Quotas in .*\(CountsCalls in"),
         (quotas.ChangedDefault, r"before any command: grants\['root'\] is missing .* Don't change"),
