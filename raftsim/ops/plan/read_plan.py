@@ -35,6 +35,9 @@ def read_plan(file: str, do: str, on_hint: Callable[[str], None] = lambda _: Non
             if step.verb in ATTEMPT_VERBS:
                 hint = "Every step in a plan must succeed, so use steps such as 'remove' and 'check'."
                 raise Failure(f"a plan can't contain {step.verb!r}", hint, code=BAD_INPUT)
+            if step.verb == "deploy":
+                hint = "To restart a server with a new release, use 'upgrade'."
+                raise Failure("a plan can't contain 'deploy'", hint, code=BAD_INPUT)
         plan = expand_steps(plan)
         parse(plan.scenario(plan.steps), name)
     except BadScenario as bad:

@@ -145,5 +145,6 @@ def _has_multiple_steps(text: str) -> bool:
 
 def _other_verbs(verb: str) -> set[str]:
     """Return the verbs that would start a new step after `verb`, which excludes any that are also its keys."""
-    verbs = {"add", *WORDS, *VERBS} - ATTEMPT_VERBS  # Commands written for 0.3.0 may use those words as names.
+    # Commands written for earlier releases may use the newer verbs as names.
+    verbs = {"add", *WORDS, *VERBS} - {*ATTEMPT_VERBS, "deploy"}
     return verbs.difference(VERBS[verb].keys if verb in VERBS else ())

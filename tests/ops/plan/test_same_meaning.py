@@ -2,6 +2,7 @@
 
 import pytest
 
+from raftsim.base.errors import Failure
 from raftsim.ops.plan.assessment import assess
 from raftsim.ops.plan.outcomes import AT_RISK
 from raftsim.ops.plan.plan import format_step
@@ -124,7 +125,14 @@ def plans(tmp_path):
 
 def test_every_word_is_compared():
     typed = {step.split()[0] for do, *_ in (*EXPANDED, *REGULAR) for step in do.split("; ")}
-    assert {*VERBS, *SYNONYMS, *WORDS, *FILE_SHORTHAND} - {*ATTEMPT_VERBS, *UNSUPPORTED} <= typed
+    assert {*VERBS, *SYNONYMS, *WORDS, *FILE_SHORTHAND} - {*ATTEMPT_VERBS, *UNSUPPORTED, "deploy"} <= typed
+
+
+def test_deploy_is_rejected_as_a_step_but_allowed_as_a_name(plans):
+    with pytest.raises(Failure, match="can't contain 'deploy'"):
+        plans("deploy b", "stop: b")
+    typed, from_file = plans("stop b as deploy; start deploy", "{stop: b, as: deploy}, start: deploy")
+    assert typed == from_file
 
 
 @pytest.mark.parametrize(("do", "steps", "expected"), EXPANDED, ids=[row[0] for row in EXPANDED])
