@@ -19,10 +19,10 @@ from msgspec import Meta
 from msgspec import inspect as types
 
 from raftsim.machine import InvalidRequest
-from raftsim.replicated import Between, Call, examples, extremes
+from raftsim.replicated import Between, Call, command, examples, extremes
 from raftsim.replicated.choices import choices_of
 from raftsim.replicated.examples import Examples, typed_arguments
-from raftsim.replicated.extremes import NeverFinishes, cpu_limit, extreme_advice
+from raftsim.replicated.extremes import NeverFinishes, cpu_limit, extreme_advice, require_termination
 from raftsim.replicated.methods import method_of
 from raftsim.replicated.scalars import SCALAR_TYPES
 from raftsim.replicated.shapes import Shape
@@ -240,3 +240,17 @@ def test_only_a_call_with_an_extreme_argument_is_interrupted(monkeypatch):
         assert [msgspec.json.encode(number) for number in range(200_000)]
     with pytest.raises(NeverFinishes), cpu_limit(method, {"value": 1 << 63}):
         any(number < 0 for number in range(1 << 63))
+
+
+@pytest.mark.linux
+def test_an_endless_call_is_found_on_a_copy_of_the_state(monkeypatch):
+    @command
+    def take(state, count: int) -> None:
+        for _ in range(count):
+            state.value += 1
+
+    monkeypatch.setattr(extremes, "_CPU_LIMIT_S", 0.001)
+    state = box(int, 0)
+    with pytest.raises(NeverFinishes):
+        require_termination(method_of(take), {"count": 1 << 63}, state)
+    assert state.value == 0
