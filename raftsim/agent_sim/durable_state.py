@@ -15,7 +15,7 @@ from raftsim.server.storage.layout import SNAPSHOTS, WAL
 from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import read_log
 from raftsim.server.storage.snapshots import Snapshots
-from raftsim.trace.events import CRASH, SNAPSHOT
+from raftsim.trace.events import CRASH, SNAPSHOT, SNAPSHOT_STATE
 
 
 class DurableState:
@@ -52,7 +52,9 @@ class DurableState:
         meta = snapshots.newest
         if meta is not None and meta.index > self._snapshot_index:
             self._snapshot_index = meta.index
-            self._emit(SNAPSHOT, (meta, blake2b(b"".join(snapshots.load(meta)), digest_size=16).hexdigest()))
+            state = b"".join(snapshots.load(meta))
+            self._emit(SNAPSHOT_STATE, state)
+            self._emit(SNAPSHOT, (meta, blake2b(state, digest_size=16).hexdigest()))
 
     def report_survivors(self, successor: DurableState) -> None:
         """Repeat the crash event if the next process with this identity found more than the confirmed writes.

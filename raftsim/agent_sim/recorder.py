@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from raftsim.agent_sim.invariants import Invariants
 from raftsim.sim.server_config import Observer
 from raftsim.sim.virtual_time import Timeline
-from raftsim.trace.events import FAULT, Event
+from raftsim.trace.events import FAULT, SNAPSHOT_STATE, Event
 
 MAX_OUTPUT_LINES: Final = 100_000
 _HEADER: Final = Struct("<dQQ")
@@ -52,7 +52,7 @@ class Recorder:
 
     def emit(self, host: str, kind: str, subject: object) -> None:
         event = Event(self._timeline.now, host, kind, subject)
-        for observer in self._observers:
+        for observer in self._observers[:1] if kind == SNAPSHOT_STATE else self._observers:  # The checkers are first.
             observer(event)
 
     def record_fault(self, *fault: str) -> None:

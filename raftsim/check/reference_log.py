@@ -48,6 +48,13 @@ class ReferenceLog:
         """Return whether both logs reach `index` and are identical up to it."""
         return index < len(self.hashes) and index < len(other.hashes) and self.hashes[index] == other.hashes[index]
 
+    def first_conflict(self, other: ReferenceLog) -> int:
+        """Return the first index at which the logs have different entries, or 0 if one is a prefix of the other."""
+        shared = min(self.last, other.last)
+        if self.agrees(other, shared):
+            return 0
+        return next(index for index in range(1, shared + 1) if not self.agrees(other, index))
+
     def copy(self, end: int) -> ReferenceLog:
         """Copy the log up to `end`. If it's shorter than that, pad it with placeholders that match no real entry."""
         configs = [(index, config) for index, config in self.configs if index <= end]

@@ -14,7 +14,6 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
-from hashlib import blake2b
 from math import inf
 from random import Random
 from typing import Final, Literal, Protocol
@@ -76,7 +75,7 @@ class Owner(Protocol):
 
     def chunk_read(self, request: ChunkRequest, chunk: StoredChunk | None) -> None: ...
 
-    def snapshot_durable(self, meta: SnapshotMeta, digest: str) -> None:
+    def snapshot_durable(self, meta: SnapshotMeta, state: bytes) -> None:
         """Record that a snapshot is durable, whether it was taken locally or received from the leader."""
 
     def disk_failed(self, reason: str) -> None:
@@ -111,9 +110,9 @@ class SimDisk(Disk):
         self._owner = owner
         self.store: Store
         if model.form == BYTES:
-            self.store = ByteStore(owner.name, contents, rng, self._snapshot_durable)
+            self.store = ByteStore(owner.name, contents, rng, owner.snapshot_durable)
         else:
-            self.store = RecordStore(contents, rng, self._snapshot_durable)
+            self.store = RecordStore(contents, rng, owner.snapshot_durable)
         self._syncing: list[Write] = []
         self._queued: list[Write] = []
         self._saving: tuple[SnapshotMeta, Iterator[bytes]] | None = None
@@ -257,9 +256,6 @@ class SimDisk(Disk):
     def _end_stall(self, _: None) -> None:
         if self._timeline.now >= self._stalled_until:
             self.release()
-
-    def _snapshot_durable(self, meta: SnapshotMeta, state: bytes) -> None:
-        self._owner.snapshot_durable(meta, blake2b(state, digest_size=16).hexdigest())
 
     # Timing and failures
 

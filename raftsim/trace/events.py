@@ -31,6 +31,8 @@ OUTCOME: Final = "outcome"  # (request number, Outcome)
 # Emitted by server/ for logging only. These aren't included in traces or digests.
 AUTOPILOT_CHANGE: Final = "autopilot-change"  # PlannedChange: autopilot made this change
 ROLLBACK: Final = "rollback"  # RolledBack: the leader rolled back a membership change
+# Emitted by simulations for the checkers only, right before SNAPSHOT. It isn't included in traces or digests either.
+SNAPSHOT_STATE: Final = "snapshot_state"  # bytes: the snapshot's data
 # Emitted by the simulated or live runtime.
 DELIVER: Final = "deliver"  # a peer message
 DROP: Final = "drop"  # (a peer message, the reason it was lost)

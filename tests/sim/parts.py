@@ -29,7 +29,7 @@ class DiskRecorder:
     def __init__(self, seed: int = 0, model: DiskModel = SLOW_SAVES) -> None:
         self.seqs: list[int] = []
         self.saved: list[SnapshotMeta] = []
-        self.kept: list[tuple[SnapshotMeta, str]] = []
+        self.kept: list[tuple[SnapshotMeta, bytes]] = []
         self.chunks: list[tuple[bytes | None, bool]] = []
         self.timeline = Timeline()
         self.disk = SimDisk(self.timeline, model, Random(seed), Restored(), self)
@@ -40,8 +40,8 @@ class DiskRecorder:
     def snapshot_saved(self, meta: SnapshotMeta) -> None:
         self.saved.append(meta)
 
-    def snapshot_durable(self, meta: SnapshotMeta, digest: str) -> None:
-        self.kept.append((meta, digest))
+    def snapshot_durable(self, meta: SnapshotMeta, state: bytes) -> None:
+        self.kept.append((meta, state))
 
     def chunk_read(self, request: ChunkRequest, chunk: StoredChunk | None) -> None:
         last = chunk is not None and request.offset + len(chunk.data) >= chunk.snapshot_size

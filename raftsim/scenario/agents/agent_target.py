@@ -16,6 +16,7 @@ from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.meter import Done, Meter
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.model.snapshot_loads import SnapshotLoads
 from raftsim.scenario.model.target import CallTicket, ClientRun, InvariantBroken, TargetError, Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, request_of
 from raftsim.scenario.simulated.sim_status import lazy_status, status_key
@@ -56,6 +57,8 @@ class AgentTarget:
         self.fault_table = self._world.faults
         watch = ClusterWatch(scenario.cluster.settings.heartbeat_interval_s)
         self._world.recorder.add_observer(watch)
+        self.snapshot_loads = SnapshotLoads()
+        self._world.recorder.add_observer(self.snapshot_loads)
         self.meter = Meter(self.now, self.fault_table, watch.leadership)
         self.first_checked = self._invariants.first_checked
         self.reference = self.faults.reference

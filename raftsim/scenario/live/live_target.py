@@ -31,6 +31,7 @@ from raftsim.scenario.live.premises import product_config
 from raftsim.scenario.model.client_group import MAX_CLIENTS, ClientGroup
 from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.model.snapshot_loads import SnapshotLoads
 from raftsim.scenario.model.target import ClientRun, Pairs, TargetError, Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, request_of
 from raftsim.server.status_types import ServerStatus
@@ -94,6 +95,7 @@ class LiveTarget:
         self._statuses: dict[str, ServerStatus | None] = {}
         self._status_reads: dict[str, Future[ServerStatus | None]] = {}  # those whose results haven't been used
         self._polled = 0.0  # when the statuses were last polled
+        self.snapshot_loads = SnapshotLoads()
         self.meter = faults.meter
         self.meter.started = time.monotonic() if started is None else started
         self._live_clients = LiveClients(cluster, self.now, self)

@@ -12,6 +12,7 @@ from raftsim.faults.table import FaultTable
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.meter import Meter
 from raftsim.scenario.model.operator_calls import Call, Reply
+from raftsim.scenario.model.snapshot_loads import SnapshotLoads
 from raftsim.scenario.model.variable_requests import ClientRequest
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import Outcome
@@ -51,6 +52,10 @@ class Target(Protocol):
     @property
     def fault_table(self) -> FaultTable[Any]:
         """The table that injects and clears faults. A scenario is rejected up front if the world lacks a primitive."""
+
+    @property
+    def snapshot_loads(self) -> SnapshotLoads:
+        """The snapshots that the servers have loaded. Only simulated servers report them."""
 
     @property
     def meter(self) -> Meter:

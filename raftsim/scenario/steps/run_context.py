@@ -97,6 +97,7 @@ class RunContext:
         self._until_s = until_s
         self._last_roles: dict[str, tuple[str, int] | None] = dict.fromkeys(target.names)
         self._role_lines = RoleLines()
+        self._snapshot_loads = target.snapshot_loads.unreported
         self._view = ObservedState({}, self._names_by_id, self.server_groups)  # the latest observation
         self._configured = 0, frozenset[str]()  # index and members of the latest committed configuration seen
         self._wiped_ids: set[str] = set()
@@ -147,6 +148,9 @@ class RunContext:
 
     def view(self) -> ObservedState:
         """Observe the current state of the cluster."""
+        while self._snapshot_loads:  # These come first, because they may explain a violation.
+            name, index, is_received = self._snapshot_loads.popleft()
+            self.say(f"{name} {'installed a' if is_received else 'started from its'} snapshot at index {index}")
         statuses = self.target.statuses()
         previous = self._view.statuses
         if statuses is not previous:
