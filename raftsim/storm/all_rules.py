@@ -7,6 +7,7 @@ from typing import Final
 from raftsim.sim.world import World
 from raftsim.storm.change_history import ChangeHistory
 from raftsim.storm.leader_rules import LeaderRules
+from raftsim.storm.promises.client_rules import ClientRules
 from raftsim.storm.raft_rules.checked_raft import RaftRules
 from raftsim.storm.storage_rules import StorageRules
 from raftsim.trace.events import FAULT, Event
@@ -25,7 +26,7 @@ def enforce_rules(world: World, raft_rules: RaftRules) -> None:
         world.violations.append(raft_rules.violation)
     counts = {kind: len(listeners) for kind, listeners in world.listeners.items()}
     history = ChangeHistory(world)
-    for rules in (LeaderRules(world, history), StorageRules(world)):
+    for rules in (LeaderRules(world, history), StorageRules(world), ClientRules(world)):
         rules.on_violation = world.violations.append
     added = [(kind, listener) for kind, count in counts.items() for listener in world.listeners[kind][count:]]
 

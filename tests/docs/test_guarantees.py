@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 
 from raftsim.bughunt.agent_swarm.oracle import results
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.check.all_checkers import INVARIANTS
+from raftsim.storm.promises import check_names
 from tests.docs.pages import DOCS, REPOSITORY
 from tests.docs.tables import marked, table
 
@@ -15,9 +17,19 @@ PAGE = DOCS / "explanation" / "guarantees.md"
 @pytest.mark.parametrize("section", ["Writes", "Reads", "Membership changes", "Locks", "Backups", "Recovery"])
 def test_every_promise_cites_existing_checks(section: str) -> None:
     invariants = {invariant.name for invariant in INVARIANTS}
-    swarm_checks = {value for name, value in vars(results).items() if name.isupper() and isinstance(value, str)}
+    constants = vars(results) | vars(check_names)
+    swarm_checks = {value for name, value in constants.items() if name.isupper() and isinstance(value, str)}
     test_files = {path.relative_to(REPOSITORY).as_posix() for path in REPOSITORY.glob("tests/**/test_*.py")}
     for promise, cell in table(PAGE, section).column("Checked by").items():
         checks = set(marked(cell))
         assert checks, promise
         assert checks - invariants - swarm_checks - test_files == set(), promise
+
+
+def test_every_check_inside_the_servers_has_mutants() -> None:
+    rows = table(PAGE, "Checks inside the servers").column("Mutants")
+    assert {check.strip("`") for check in rows} == {
+        value for name, value in vars(check_names).items() if name.isupper()
+    }
+    for check, cell in rows.items():
+        assert check.strip("`") in {CATALOGUE[id].failed_check for id in marked(cell)}

@@ -101,3 +101,17 @@ def dead_connections_kept() -> None:
 def transfer_rejects_hostnames() -> None:
     """A leadership transfer requires an IP address, even if the Raft configuration lists its target by hostname."""
     edit(load("http.endpoints.transfer_leadership"), "_target", ("not is_address(value)", "True"))
+
+
+@in_agent_tier("swarm_plans:guest_without_a_token")
+@mutant("B85", "an unknown token is accepted", source="Nomad's ACL system", failed_check="access control")
+def unknown_token_accepted() -> None:
+    """A server skips the permission check if it doesn't find a request's token.
+
+    A deleted token then works as well as a management token.
+    """
+    edit(
+        load("http.authorization"),
+        "_check_token",
+        ("    try:", '    if lookup["token"] is None:\n        return\n    try:'),
+    )

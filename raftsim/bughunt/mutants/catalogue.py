@@ -13,6 +13,7 @@ from raftsim.bughunt.mutants import (
     durability,
     elections,
     liveness,
+    locks,
     machines,
     membership,
     reads,
@@ -35,6 +36,7 @@ PROTOCOL_MODULES: Final = (
     machines,
     reads,
     clients,
+    locks,
     autopilot,
 )
 MUTANT_MODULES: Final = (*PROTOCOL_MODULES, agent_lifecycle, agent_environment)

@@ -7,20 +7,21 @@ from typing import Final
 
 from raftsim.bughunt.agent_swarm import excuses
 from raftsim.check.violation import Violation
+from raftsim.storm.promises import check_names
 
-LINEARIZABLE: Final = "linearizable requests"
-STALE_READS: Final = "committed stale reads"
-REQUESTED_CHANGES: Final = "only requested changes"
-NO_EFFECT: Final = "refused means no effect"
-EXACTLY_ONCE: Final = "applied at most once"
+LINEARIZABLE: Final = check_names.LINEARIZABLE
+STALE_READS: Final = check_names.STALE_READS
+REQUESTED_CHANGES: Final = check_names.REQUESTED_CHANGES
+NO_EFFECT: Final = check_names.NO_EFFECT
+EXACTLY_ONCE: Final = check_names.EXACTLY_ONCE
 SESSIONS: Final = "unique sessions"
 RETRIES: Final = "client retries"
-LEASES: Final = "lock leases"
+LEASES: Final = check_names.LEASES
 BACKUPS: Final = "exact backups"
 RESTORES: Final = "exact restores"
-WATCHES: Final = "ordered watches"
+WATCHES: Final = check_names.WATCHES
 ACCESS: Final = "access control"
-MEMBERSHIP: Final = "linearizable membership"
+MEMBERSHIP: Final = check_names.MEMBERSHIP
 STATUS: Final = "accurate status"
 RESPONSES: Final = "documented responses"
 BOOTSTRAP: Final = "single bootstrap"

@@ -40,3 +40,7 @@ def stall_during_disk_replacement(seed: int) -> None:
         (2, "replace_disk", {"server": "follower", "down_s": 1.0}),
         raft_protocol=3,
     )
+
+
+def guest_without_a_token(seed: int) -> None:
+    _run(seed, 3, (0, "user", {"kind": "guest", "seed": seed, "interval_s": 0.05}), acl=True, servers=1)

@@ -1,0 +1,69 @@
+"""The rules for promises to clients fire on the first breach, and accept what a correct server may do."""
+
+import pytest
+
+from raftsim.bughunt.mutants.reproducer_functions.promises import checked_cluster
+from raftsim.bughunt.swarm.client_requests import get, put
+from raftsim.check.violation import InvariantViolated
+from raftsim.machine.session_table import Session
+from raftsim.machine.sessions import register_command, session_command
+from raftsim.raft.settings import Settings
+from raftsim.server.read_requests import ReadRequests
+from raftsim.server.requests import BUSY, Command, Query
+
+
+def retry_in_session(world, server):
+    session = world.request(server, Command(register_command(0))).value["value"]
+    command = Command(session_command(session, 1, put("key", "once").data))
+    return [world.request(server, command).value for _ in range(2)]
+
+
+def test_retry_in_a_session_is_accepted():
+    world, _, follower = checked_cluster(0)
+    first, second = retry_in_session(world, follower)
+    assert first == second
+
+
+def test_session_that_applies_a_retry_fails_without_a_reader(monkeypatch):
+    monkeypatch.setattr(Session, "remember", lambda *_: None)
+    world, _, follower = checked_cluster(0)
+    with pytest.raises(InvariantViolated, match=r"applied at most once.*for a second time"):
+        retry_in_session(world, follower)
+
+
+def test_client_may_resend_the_same_command():
+    world, leader, follower = checked_cluster(0)
+    command = put("key", "twice")
+    assert all(world.request(server, command).ok for server in (follower, leader, follower))
+
+
+@pytest.mark.parametrize("data", [b"", b"\xc1\x94", b"\xc1\x94\x01\x01\x01\x01", b"\x93\xa7acquire\x90\x90"])
+def test_invalid_command_is_only_refused(data):
+    world, leader, _ = checked_cluster(0)
+    assert world.request(leader, Command(data)).kind == "refused"
+
+
+def test_blocking_query_may_end_when_its_client_leaves():
+    world, leader, _ = checked_cluster(0)
+    watch = world.submit(leader, Query(get("key").query, after=100, wait_s=30))
+    world.run(0.5)
+    world.hang_up(watch)
+    world.run(0.5)
+    assert watch.outcome.ok
+
+
+def test_busy_refusal_needs_a_full_log():
+    world, leader, _ = checked_cluster(0, Settings(max_uncommitted_bytes=100))
+    writes = [world.submit(leader, put("key", str(number))) for number in range(10)]
+    world.run(0.5)
+    assert writes[-1].outcome.reason == BUSY
+    world.hosts[leader].node.raft.uncommitted_bytes += 100
+    with pytest.raises(InvariantViolated, match=r"prompt responses.*with 0 of 100 bytes uncommitted"):
+        world.request(leader, put("key", "last"))
+
+
+def test_confirmed_read_must_be_served(monkeypatch):
+    monkeypatch.setattr(ReadRequests, "settle", lambda *_: None)
+    world, _, follower = checked_cluster(0)
+    with pytest.raises(InvariantViolated, match=r"prompt responses.*has applied the read index"):
+        world.request(follower, get("key"))
