@@ -16,12 +16,14 @@ from hypothesis import Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
+from raftsim.base.garbage_collection import rare_collections
 from raftsim.base.tiers import PROTOCOL, Tier
 from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario import Head
 from raftsim.scenario.incomplete_machine import require_methods
 from raftsim.scenario.run_options import mutant_flag
 from raftsim.sim.disk import BYTES
+from raftsim.testing.client_traffic import open_session, with_client_traffic
 from raftsim.testing.cluster_settings import ClusterSettings, combined_head
 from raftsim.testing.command_coverage import CommandCoverage
 from raftsim.testing.evidence import BUILT_IN
@@ -72,15 +74,18 @@ def _clusters(draw: st.DrawFn) -> TestedCluster:
     test: ClusterStateMachine = draw(st.runner())
     choices = draw(cluster_choices(type(test).nodes))
     # Small batches and chunks would take too long with the amount of data that a test's own code may write.
-    has_variants = _is_varied(type(test)) and not _has_own_data(type(test))
-    return test.cluster_for(**choices, variant=draw(st.integers(0, 1000)) if has_variants else 0)
+    return test.cluster_for(**choices, variant=draw(st.integers(0, 1000)) if _is_plain(type(test)) else 0)
 
 
 @st.composite
 def _storms(draw: st.DrawFn) -> list[Step]:
     test: ClusterStateMachine = draw(st.runner())
     room = (_STORM_STEPS // 2 if _has_own_data(type(test)) else _STORM_STEPS) - test._storm_step_count
-    steps = generate_storm(draw(st.integers(0, 2**20)), test._storm_scope())[:room]
+    seed, scope = draw(st.integers(0, 2**20)), test._storm_scope()
+    steps = generate_storm(seed, scope)
+    if _is_plain(type(test)):
+        steps = with_client_traffic(steps, seed, scope, test._session)
+    del steps[room:]
     # The shrinker deletes a step by setting its byte to zero. One draw costs much less than one for each step.
     kept = draw(st.binary(min_size=len(steps), max_size=len(steps)))
     return list(compress(steps, kept))
@@ -155,7 +160,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
             **independent_examples(inherited),
         )
         cls._coverage = CommandCoverage(cls.__name__)
-        cls.TestCase.runTest = collecting()(cls._coverage.checking(cls.TestCase.runTest))  # type: ignore[assignment]
+        run_test = collecting()(cls._coverage.checking(cls.TestCase.runTest))
+        cls.TestCase.runTest = rare_collections()(run_test)  # type: ignore[assignment]
 
     def __init__(self) -> None:
         super().__init__()
@@ -163,6 +169,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
             require_methods(new_machine())
         self._write_count = 0
         self._storm_step_count = 0
+        self._session: int | None = None
         self._outer_error = sys.exception()  # The test itself may be running in an `except` block.
         self._observes_rules = observe_rules(self, _running)
         if self._observes_rules:
@@ -198,6 +205,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
         cluster.wait_for_leader(within="60s")
         if not type(self).machine:
             cluster.check({"fresh_write": True})
+        if _is_plain(type(self)) and self._has_built_in("write_variable") and self._has_built_in("read_variable"):
+            self._session = open_session(cluster)
         with cluster._recorder.attributing_to("set_up"):
             self.set_up()
 
@@ -325,6 +334,11 @@ def _has_storms(test: type[ClusterStateMachine]) -> bool:
 
 def _is_varied(test: type[ClusterStateMachine]) -> bool:
     return _has_storms(test) and can_vary(_head_of(test))
+
+
+def _is_plain(test: type[ClusterStateMachine]) -> bool:
+    """Return whether the test has no code that could notice other settings or more requests."""
+    return _is_varied(test) and not _has_own_data(test)
 
 
 def _has_own_data(test: type[ClusterStateMachine]) -> bool:

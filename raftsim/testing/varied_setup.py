@@ -1,6 +1,6 @@
-"""Varies a property test's cluster as the swarm does, but only in how the servers batch and store their data.
+"""Varies the cluster of a property test that has no code of its own, as the swarm does.
 
-Timeouts, leases, and autopilot change what a test can observe, so they keep their defaults.
+Timeouts and autopilot keep their defaults. The protocol's options only vary if no condition could observe them.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from typing import Any, Final, cast
 
 from raftsim.base.tiers import PROTOCOL
 from raftsim.scenario.language.head_types import Head
-from raftsim.storm.setup_generator import draw_limits
+from raftsim.storm.setup_generator import LOW_UNCOMMITTED_BYTES, draw_limits
 
 _LIMITS: Final = ("max_append_entries", "max_inflight_appends", "apply_batch_entries", "trailing_entries")
 _MIN_CHUNK_BYTES: Final = 256
@@ -21,6 +21,14 @@ _NEUTRAL_KEYS: Final = {
     "disks": {"form"},
     "settings": set(),
 }
+_OPTIONS_SHARE: Final = 0.4  # the fraction of variants that change one of the protocol's options
+# Without both pre-vote and check-quorum, a removed server could keep the cluster from converging.
+_OPTIONS: Final[tuple[dict[str, dict[str, Any]], ...]] = (
+    {"settings": {"lease_reads": True, "fast_failover": False, "max_clock_drift": 0.5}},  # the fastest clock's drift
+    {"cluster": {"prevote": False}},
+    {"cluster": {"check_quorum": False}},
+    {"settings": {"fast_failover": False, "max_uncommitted_bytes": LOW_UNCOMMITTED_BYTES}},
+)
 
 
 def can_vary(head: Head) -> bool:
@@ -33,9 +41,14 @@ def varied_head(head: Head, variant: int) -> Head:
     """Return `head` with drawn values for the keys that it omits. Variant 0 only turns on the rules."""
     drawn: dict[str, Any] = {"cluster": {"check_rules": True}}
     if variant:
-        setup = draw_limits(Random(variant))
+        rng = Random(variant)
+        setup = draw_limits(rng)
         drawn["disks"] = {"form": setup.disk_form}
         drawn["settings"] = {key: getattr(setup, key) for key in _LIMITS}
         drawn["settings"]["snapshot_chunk_bytes"] = max(setup.snapshot_chunk_bytes, _MIN_CHUNK_BYTES)
+        if head.keys() <= _NEUTRAL_KEYS.keys():
+            drawn["cluster"]["raft_protocol"] = setup.raft_protocol
+            for section, values in rng.choice(_OPTIONS).items() if rng.random() < _OPTIONS_SHARE else ():
+                drawn[section] |= values
     given: dict[str, Any] = dict(head)
     return cast("Head", given | {name: section | given.get(name, {}) for name, section in drawn.items()})

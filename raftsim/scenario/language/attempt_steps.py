@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any, Final
 
 import msgpack
@@ -12,35 +13,50 @@ from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.argument_types import Duration, Servers
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.read_operator_steps import MAX_JOINING
+from raftsim.scenario.language.read_operator_steps import request as operator_request
 from raftsim.scenario.language.step_table import StepMethods, step, waits, within
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.selectors import ANY, LEADER, named, union
 from raftsim.scenario.model.variable_requests import NAMESPACE, ClientRequest, ReadVariable, WriteVariable
-from raftsim.scenario.steps.attempts import CHANGE_OPS, TRANSFER, AttemptChange, AttemptRequest
+from raftsim.scenario.steps.attempts import (
+    CHANGE_OPS,
+    TRANSFER,
+    AttemptChange,
+    AttemptOperator,
+    AttemptRequest,
+    AttemptWatch,
+)
 from raftsim.scenario.steps.final_checks import Verify
 from raftsim.server.requests import Command, Query
 
 _HEX: Final = schemas.object_with({"hex": schemas.TEXT}, required=("hex",))
+_READ: Final = {"path": schemas.TEXT, "stale": schemas.BOOLEAN, "watch": schemas.DURATION}
 _REQUESTS: Final[dict[str, schemas.Schema]] = {
     **dict.fromkeys((*CHANGE_OPS, TRANSFER), schemas.SELECTOR),
     "add": schemas.AMOUNT,
     "write": {**schemas.map_of(schemas.TEXT), "maxProperties": 1},
-    "read": schemas.TEXT,
+    "read": schemas.one_of(schemas.TEXT, schemas.object_with(_READ, required=("path",))),
     "delete": schemas.TEXT,
     "command": schemas.one_of(schemas.TEXT, _HEX),
     "query": schemas.one_of({"type": "array"}, _HEX),
+    "operator": schemas.reference("request"),
 }
 
 
-def _attempt(block: Block, field: Field, names: Names) -> AttemptChange | AttemptRequest:
+def _attempt(
+    block: Block, field: Field, names: Names
+) -> AttemptChange | AttemptOperator | AttemptRequest | AttemptWatch:
     spec = field.block("'attempt'", _REQUESTS)
     if len(spec.entries) != 1:
         raise field.problem(f"'attempt' requires exactly one of {', '.join(_REQUESTS)}, got {field.show()}")
     ((key, (_, value)),) = spec.entries.items()
+    if key == "operator":
+        call = operator_request(block, value, names)
+        return AttemptOperator(replace(call, server=block.get("via", names.selector, call.server)), waits(block))
     if key not in (*CHANGE_OPS, TRANSFER):
-        return AttemptRequest(
-            _request(key, value), block.get("via", names.selector, ANY), within(block), wait=waits(block)
-        )
+        request = _request(key, value)
+        attempt = AttemptRequest(request, block.get("via", names.selector, ANY), within(block), wait=waits(block))
+        return AttemptWatch(attempt) if isinstance(request, Query) and request.wait_s else attempt
     via = block.get("via", names.selector, LEADER)
     new_servers = names.new_servers(value.integer(1, MAX_JOINING)) if key == "add" else ()
     server = union([named(name) for name in new_servers]) if new_servers else names.selector(value)
@@ -49,7 +65,7 @@ def _attempt(block: Block, field: Field, names: Names) -> AttemptChange | Attemp
 
 def _request(key: str, field: Field) -> ClientRequest:
     if key == "read":
-        return ReadVariable(field.text())
+        return _read(field.block("'read'", _READ)) if field.is_mapping else ReadVariable(field.text())
     if key == "delete":
         return Command(delete_command(NAMESPACE, field.text(), None))
     if key == "write":
@@ -67,6 +83,13 @@ def _request(key: str, field: Field) -> ClientRequest:
     if not isinstance(query, tuple):
         raise field.problem(f"a query must be a list, got {field.show()}")
     return Query(query)
+
+
+def _read(spec: Block) -> Query:
+    query = ("get", NAMESPACE, spec.require("path", Field.text, ""))
+    return Query(
+        query, spec.get("stale", Field.boolean, default=False), wait_s=spec.get("watch", Field.duration_s, 0.0)
+    )
 
 
 def _from_hex(field: Field) -> bytes:

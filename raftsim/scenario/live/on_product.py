@@ -15,7 +15,7 @@ from raftsim.raft.settings import Settings
 from raftsim.scenario.model.conditions import Condition, Number, OperatorResponseCheck, Relative, Role, Unchanged
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
-from raftsim.scenario.steps.attempts import AttemptChange, AttemptRequest
+from raftsim.scenario.steps.attempts import AttemptChange, AttemptOperator, AttemptRequest, AttemptWatch
 from raftsim.scenario.steps.basic_actions import Restart
 from raftsim.scenario.steps.fault_actions import LinkStep
 from raftsim.scenario.steps.final_checks import ExactlyOnce, Undisturbed
@@ -168,8 +168,10 @@ def _action_features(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
             yield "attempt: demote"
         case AttemptChange(change="transfer"):
             yield "transfer"
-        case AttemptRequest(request=Command() | Query()):
+        case AttemptRequest(request=Command() | Query()) | AttemptWatch():
             yield "attempt: a command or a query"
+        case AttemptOperator():
+            yield from _action_features(action.request, paths)
         case Operator() if not action.target.startswith(paths) or action.target.startswith("/v1/raftsim/"):
             yield f"operator: {action.target.partition('?')[0]}"
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final, Literal
 
 from raftsim.products.facts import RAFTSIM
@@ -16,9 +16,9 @@ from raftsim.scenario.model.explicit_outcome import ExplicitOutcome
 from raftsim.scenario.model.membership import PeerChange
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import Reply, remove_peer, transfer_leadership
-from raftsim.scenario.model.selectors import ALL, Selector
+from raftsim.scenario.model.selectors import ALL, Selector, named
 from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
-from raftsim.scenario.steps.operator_actions import current_membership
+from raftsim.scenario.steps.operator_actions import Operator, call_operator, current_membership
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Query, failure_of
 from raftsim.sim.sample_requests import request_text
@@ -80,8 +80,45 @@ class AttemptRequest:
                 return f"read {path}"
             case Command():
                 return f"command {request_text(self.request.data)}"
+            case Query(("get", _, path), stale, after) if stale or after is not None:
+                return f"{'stale ' if stale else ''}read {path}{'' if after is None else f' after index {after}'}"
             case Query():
                 return f"query {self.request.query}"
+
+
+@dataclass(frozen=True, slots=True)
+class AttemptWatch:
+    """Send a blocking query that waits for a change after the state that its server has now."""
+
+    attempt: AttemptRequest
+
+    async def execute(self, context: RunContext) -> None:
+        attempt = self.attempt
+        assert isinstance(attempt.request, Query)
+        name = context.find(attempt.via)[0]
+        status = context.view().statuses[name]
+        index = 0 if status is None else status["applied_index"] + status.get("index_offset", 0)
+        await replace(attempt, request=replace(attempt.request, after=index), via=named(name)).execute(context)
+
+
+@dataclass(frozen=True, slots=True)
+class AttemptOperator:
+    """Send a request to the operator API."""
+
+    request: Operator
+    wait: bool
+
+    async def execute(self, context: RunContext) -> None:
+        request = self.request
+        name = context.find(request.server)[0]
+        reply = await call_operator(context, name, request, wait=self.wait)
+        if reply is None:
+            reason = f"no response within {context.limit(request.within_s)}" if self.wait else _NOT_WAITING
+            reply = _no_reply(UNKNOWN, reason)
+        reason = "" if reply.outcome == OK else reply.body[:_MAX_LABEL]
+        _report(context, f"{request.text} via {name}", reply.outcome, reason)
+        if self.wait:
+            context.on_attempt("operator", reply.outcome, reason)
 
 
 def finish_attempt(context: RunContext, request: ClientRequest, outcome: Outcome) -> Outcome:

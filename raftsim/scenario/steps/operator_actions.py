@@ -438,13 +438,26 @@ class Operator:
 async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]:
     """Send the request and wait for the response. Returns the server's name and the response."""
     name = context.find(step.server)[0]
+    reply = await call_operator(context, name, step, wait=True)
+    if reply is None:
+        raise context.timed_out(
+            f"operator {step.text}: no response within {context.limit(step.within_s)}",
+            step.within_s,
+            context.advisor().on_servers((name,)),
+        )
+    return name, reply
+
+
+async def call_operator(context: RunContext, name: str, step: Operator, *, wait: bool) -> Reply | None:
+    """Send the request to a server, and add it to the history. Returns None if there's no response yet."""
     target = expand_references(step.target, context, partial(quote, safe=""))
     body = expand_references(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
     call = Call(step.method, target, body, step.token, step.reset_index)
     called = context.requests.timestamp()
     ticket = context.target.call(name, call)
-    await context.wait(lambda _: ticket.reply is not None, step.within_s)
-    reply = ticket.reply
+    if wait:
+        await context.wait(lambda _: ticket.reply is not None, step.within_s)
+    reply = ticket.reply if wait else None
     if write := write_in_call(call):
         outcome = UNKNOWN if reply is None else reply.outcome
         if reply is None or not write.only_creates or outcome != OK or is_new(json.loads(reply.body)):
@@ -454,13 +467,7 @@ async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]
         context.requests.add_http_read(path, called, reply)
     elif context.runs_product and call.method != "GET":
         context.requests.add_opaque_call()  # Each product has its own endpoints for writing keys.
-    if reply is None:
-        raise context.timed_out(
-            f"operator {step.text}: no response within {context.limit(step.within_s)}",
-            step.within_s,
-            context.advisor().on_servers((name,)),
-        )
-    return name, reply
+    return reply
 
 
 def _check_product(context: RunContext, changes: tuple[tuple[str, str], ...], *, stops: bool = False) -> None:

@@ -1,0 +1,91 @@
+"""The requests that a property test adds to its storms reach the promises to clients."""
+
+import gc
+
+import pytest
+
+from raftsim.base.garbage_collection import rare_collections
+from raftsim.scenario import Cluster
+from raftsim.testing import ClusterStateMachine
+from raftsim.testing.client_traffic import with_client_traffic
+from raftsim.testing.storms import generate_storm
+from raftsim.testing.varied_setup import varied_head
+
+
+def started(seed, **attributes):
+    state = type("Subject", (ClusterStateMachine,), attributes)()
+    state.start_cluster(state.cluster_for(seed=seed, nodes=3, snapshot_threshold=2))
+    return state
+
+
+def storm(state, seed):
+    scope = state._storm_scope()
+    return with_client_traffic(generate_storm(seed, scope), seed, scope, state._session)
+
+
+@pytest.mark.parametrize(
+    ("mutant", "check"),
+    [
+        ("forwarded-write-resent", "applied at most once"),
+        ("retry-applied-twice", "applied at most once"),
+        ("stale-read-rewound", "committed stale reads"),
+        ("watch-misses-snapshot", "ordered watches"),
+        ("lock-timers-outlive-term", "lock leases"),
+    ],
+)
+def test_storms_find_a_broken_promise(mutant, check):
+    def search():
+        for seed in range(200):
+            state = started(seed, mutant=mutant)
+            state.inject_storm(storm(state, seed))
+            state.recover()
+
+    with pytest.raises(Exception, match=check):
+        search()
+
+
+@pytest.mark.parametrize("rule", ["write_variable", "read_variable"])
+def test_nothing_is_added_if_a_request_rule_is_off(rule):
+    state = started(1, **{rule: None})
+    assert state._session is None
+    assert all(storm(state, seed) == generate_storm(seed, state._storm_scope()) for seed in range(20))
+
+
+def test_protocol_options_only_vary_without_conditions():
+    def has_leases(head):
+        return any("lease_reads" in varied_head(head, variant)["settings"] for variant in range(1, 60))
+
+    assert has_leases({})
+    assert not has_leases({"expect": [{"elections": 1}]})
+
+
+def test_collector_gets_its_thresholds_back():
+    before = gc.get_threshold()
+    with rare_collections():
+        assert gc.get_threshold()[0] > before[0]
+    assert gc.get_threshold() == before
+
+
+@pytest.mark.parametrize("tier", ["protocol", "agent"])
+def test_attempts_can_watch_and_call_the_operator_api(tier):
+    with Cluster.launch(tier=tier) as cluster:
+        cluster.write("a", "1", within="10s").unwrap()
+        start = cluster.now
+        cluster.attempt({"read": {"path": "a", "stale": True}})
+        assert cluster.now < start + 0.1
+        cluster.attempt({"read": {"path": "a", "watch": "500ms"}}, via="leader")
+        assert cluster.now >= start + 0.5
+        cluster.attempt({"operator": {"put": "/v1/var/a", "send": {"Items": {"value": "2"}}}}, wait=False)
+        cluster.attempt({"operator": {"get": "/v1/var/missing"}}, via="follower")
+        cluster.run("1s")
+        assert cluster.value("a") == "2"
+        cluster.verify()
+
+
+@pytest.mark.filterwarnings("error")
+def test_unfinished_backup_is_discarded_quietly():
+    with Cluster.launch() as cluster:
+        cluster.wait_for_leader()
+        cluster.attempt({"operator": {"get": "/v1/operator/snapshot"}}, wait=False)
+    del cluster
+    gc.collect()
