@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Generator, Iterator
 from typing import TYPE_CHECKING, Any, Final
 
@@ -31,6 +32,27 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", _MARK)
     config.pluginmanager.register(shell_variables)
+
+
+def pytest_runtest_call(item: pytest.Item) -> None:
+    if _ignores_marker(item):
+        from raftsim.base.errors import VacuousTestWarning  # noqa: PLC0415 - see pytest_plugin
+
+        message = "the raftsim marker has no effect, because it only configures the raftsim_cluster fixture"
+        if "virtual_cluster" in getattr(item, "fixturenames", ()):
+            message += ". Use the virtual marker for virtual_cluster"
+        item.warn(VacuousTestWarning(message))
+
+
+def _ignores_marker(item: pytest.Item) -> bool:
+    """A marker without options may only select tests, and a module's marker may be meant for its other tests."""
+    fixtures = getattr(item, "fixturenames", ())
+    node, mark = next(item.iter_markers_with_node("raftsim"), (None, None))
+    if mark is None or not mark.kwargs or "raftsim_cluster" in fixtures or _REPORT in item.stash:
+        return False
+    if isinstance(item, pytest.Function) and "request" in inspect.signature(item.function).parameters:
+        return False  # The test may get the fixture by name.
+    return node is item or ("virtual_cluster" in fixtures and b"raftsim_cluster" not in item.path.read_bytes())
 
 
 @pytest.hookimpl(wrapper=True)

@@ -6,6 +6,7 @@ import inspect
 import os
 import re
 import sys
+from collections.abc import Callable
 from functools import partial
 from io import BytesIO
 from pathlib import Path
@@ -14,7 +15,7 @@ from typing import Any, Final
 
 from cloudpickle import Pickler
 
-from raftsim.agent.import_state_machine import SUFFIX, import_from_file
+Importer = Callable[[str, str], Any]
 
 _MAIN_GUARD: Final = re.compile(rb"^if __name__ == .__main__.:", re.MULTILINE)
 
@@ -22,17 +23,23 @@ _MAIN_GUARD: Final = re.compile(rb"^if __name__ == .__main__.:", re.MULTILINE)
 class _FactoryPickler(Pickler):  # type: ignore[misc]
     """Refers to the top-level names of a file by its path, because another process may not find it by its name."""
 
+    def __init__(self, file: BytesIO, import_from_file: Importer) -> None:
+        super().__init__(file)
+        self._import_from_file = import_from_file
+
     def reducer_override(self, value: object) -> Any:
         if isinstance(value, type | FunctionType):
             module = sys.modules.get(value.__module__)
-            if module and getattr(module, value.__qualname__, None) is value and (file := _standalone_file(module)):
-                return import_from_file, (file, value.__qualname__)
+            is_top_level = getattr(module, value.__qualname__, None) is value
+            if module is not None and is_top_level and (file := _standalone_file(module)):
+                return self._import_from_file, (file, value.__qualname__)
         return super().reducer_override(value)
 
 
-def pickled(factory: object) -> bytes:
+def pickled(factory: object, import_from_file: Importer) -> bytes:
+    """Pickle a factory. Loading it calls `import_from_file` with a path and a name."""
     data = BytesIO()
-    _FactoryPickler(data).dump(factory)
+    _FactoryPickler(data, import_from_file).dump(factory)
     return data.getvalue()
 
 
@@ -45,7 +52,7 @@ def source_of(factory: object) -> str:
 def _standalone_file(module: ModuleType) -> str:
     """Return the path of a user's module that isn't in a package, unless importing it would run a script again."""
     file = getattr(module, "__file__", None) or ""
-    if not file.endswith(SUFFIX) or not os.path.isfile(file) or module.__name__ in sys.stdlib_module_names:
+    if not file.endswith(".py") or not os.path.isfile(file) or module.__name__ in sys.stdlib_module_names:
         return ""
     is_importable = (
         _MAIN_GUARD.search(Path(file).read_bytes()) if module.__name__ == "__main__" else not module.__package__

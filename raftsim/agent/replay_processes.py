@@ -8,6 +8,7 @@ from __future__ import annotations
 import atexit
 import os
 import subprocess
+from collections.abc import Callable
 from contextlib import suppress
 from threading import Lock
 from typing import Any, Final
@@ -51,11 +52,16 @@ class _Workers:
         self._owner = 0, ""  # the process that started the workers, and the module that they imported
         self._lock = Lock()
 
-    def replay(self, machine: str | MachineFactory, history: list[Any]) -> list[Any]:
-        """Return each worker's steps. `machine` is a factory, or a name with an absolute path."""
+    def replay(
+        self, machine: str | MachineFactory, history: list[Any], importer: Callable[[str, str], Any]
+    ) -> list[Any]:
+        """Return each worker's steps. `machine` is a factory, or a name with an absolute path.
+
+        A worker calls `importer` with a path and a name, for each top-level name that the factory refers to.
+        """
         if _IN_WORKER in os.environ:
             raise CannotReplay("this process is already a replay")
-        source, sendable = _sendable(machine)
+        source, sendable = _sendable(machine, importer)
         with self._lock:
             try:
                 responses = self._exchange(source, msgpack.packb((sendable, history)))
@@ -86,14 +92,14 @@ class _Workers:
         self._owner = 0, ""
 
 
-def _sendable(machine: str | MachineFactory) -> tuple[str, str | bytes]:
+def _sendable(machine: str | MachineFactory, importer: Callable[[str, str], Any]) -> tuple[str, str | bytes]:
     """Return a state machine's module, and its name or its pickled factory. Raises CannotReplay."""
     if isinstance(machine, str):
         return machine.rpartition(":")[0], machine
     try:
         from raftsim.agent.pickled_factory import pickled, source_of  # noqa: PLC0415 - cloudpickle may be missing
 
-        return source_of(machine), pickled(machine)
+        return source_of(machine), pickled(machine, importer)
     except USER_ERRORS as error:
         raise CannotReplay(f"the factory can't be sent to another process: {describe_error(error)}") from None
 

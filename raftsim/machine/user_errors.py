@@ -38,7 +38,7 @@ def describe_error(error: BaseException) -> str:
     frames = [
         code_location(frame.f_code, line)
         for frame, line in walk_tb(error.__traceback__)
-        if _is_users(frame.f_globals.get("__name__", ""))
+        if is_users_module(frame.f_globals.get("__name__", ""))
     ]
     text = f"{type(error).__name__}: {message}" if message else type(error).__name__
     return f"{text} ({' > '.join(frames[:_SHOWN_FRAMES])})" if frames else text
@@ -50,6 +50,6 @@ def code_location(code: CodeType, line: int) -> str:
     return f"{code.co_qualname.rpartition('<locals>.')[2]} at {filename}:{line}"
 
 
-def _is_users(module: str) -> bool:
+def is_users_module(module: str) -> bool:
     package = module.partition(".")[0]
     return package not in sys.stdlib_module_names and package not in ("raftsim", "msgpack", __name__.partition(".")[0])

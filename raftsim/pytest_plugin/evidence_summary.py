@@ -16,7 +16,8 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
     evidence_totals = sys.modules.get("raftsim.testing.evidence_totals")  # Only property tests import it.
     if evidence_totals is None:
         return (yield)
-    with evidence_totals.collecting() as totals:
+    path, line, _ = item.reportinfo()
+    with evidence_totals.collecting((str(path), (line or 0) + 1)) as totals:
         item.stash[_SUMMARIES] = totals.summaries
         return (yield)
 

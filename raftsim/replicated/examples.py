@@ -67,6 +67,12 @@ class Examples:
             return arguments
         return None
 
+    def extreme_argument(self, method: Method) -> dict[str, Any]:
+        """Return an extreme value for one parameter, if any can have one. The value may be invalid."""
+        shapes = {name: codec.shape for name, codec in method.parameters.items() if _has_extremes(codec.shape)}
+        names = [self._choose(list(shapes))] if shapes else []
+        return {name: self._value(shapes[name], 0, is_extreme=True) for name in names}
+
     @cached_property
     def _known(self) -> dict[type, list[Any]]:
         known: dict[type, list[Any]] = {}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import signal
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from copy import deepcopy
 from typing import Any, Final, get_origin
@@ -34,8 +34,8 @@ def extreme_advice(method: Method, arguments: dict[str, Any]) -> str:
 
 
 @contextmanager
-def cpu_limit(method: Method, arguments: dict[str, Any]) -> Iterator[None]:
-    """Raise NeverFinishes inside a call that loops in proportion to an extreme argument, which is in its JSON form.
+def cpu_limit(method: Method, has_extremes: Callable[[], bool]) -> Iterator[None]:
+    """Raise NeverFinishes inside a slow call, if it or an earlier call had an extreme argument.
 
     Calls with ordinary arguments have no limit. Nor do calls on Windows or outside the main thread.
     """
@@ -44,7 +44,7 @@ def cpu_limit(method: Method, arguments: dict[str, Any]) -> Iterator[None]:
         return
 
     def interrupt(*_: object) -> None:
-        if extreme_advice(method, arguments):
+        if has_extremes():
             raise NeverFinishes(f"{method.name} was still running after {_CPU_LIMIT_S:g} s, and would block a server")
 
     previous = signal.signal(signal.SIGVTALRM, interrupt)
@@ -61,7 +61,7 @@ def require_termination(method: Method, arguments: dict[str, Any], state: object
     typed = method.decode_arguments(msgspec.json.encode(arguments))
     try:
         copy = deepcopy(state)
-        with cpu_limit(method, arguments):
+        with cpu_limit(method, lambda: bool(extreme_advice(method, arguments))):
             method.function(copy, **typed)
     except NeverFinishes:
         raise

@@ -12,7 +12,8 @@ the history in `partial_history.py`. They inherit their faults from `fault_metho
 A property test's cluster is in `tested_cluster.py`, and `examples.py` ties it to a Hypothesis example. The `evidence`
 modules report what a pass proved, and `unused_names.py` finds settings that have no effect.
 `hypothesis_versions.py` and `hypothesis_rules.py` have every use of Hypothesis's private names.
-`derived_rules.py` and `replica_invariants.py` test a custom state machine.
+`derived_rules.py` and `replica_invariants.py` test a custom state machine. `class_search/` first tests it without a
+cluster, and `first_calls.py` passes the results to the examples.
 `storms.py` and `varied_setup.py` adapt the generators in `raftsim.storm`.
 
 pytest discovers the plugin automatically once raftsim is installed.

@@ -17,11 +17,12 @@ from raftsim.replicated.examples import Examples, typed_arguments
 from raftsim.replicated.extremes import extreme_advice, require_termination
 from raftsim.replicated.methods import Method, method_of
 from raftsim.replicated.schema import methods_of
+from raftsim.testing.derived_names import rule_name
 from raftsim.testing.hypothesis_versions import HAS_ALPHABETS
 from raftsim.testing.machine_factory import factory_for
 
 _CHOICES: Final = st.sampled_from(range(256))
-_LARGE: Final = 10_000  # A method may loop or allocate in proportion to a number, so larger ones are extremes.
+LARGE: Final = 10_000  # A method may loop or allocate in proportion to a number, so larger ones are extremes.
 
 
 def add_derived_rules(test: Any) -> None:
@@ -35,8 +36,8 @@ def add_derived_rules(test: Any) -> None:
     for name in names:
         if name not in methods:
             raise TypeError(f"{test.__name__}.derive_calls: {type(state).__name__} has no command or query {name}")
-        if not hasattr(test, f"call_{name}"):
-            setattr(test, f"call_{name}", _rule_for(name))
+        if not hasattr(test, rule_name(name)):
+            setattr(test, rule_name(name), _rule_for(name))
     test._derived_methods = {name: methods[name] for name in names}
 
 
@@ -50,9 +51,9 @@ def _rule_for(name: str) -> Callable[..., Any]:
             require_termination(method, arguments, self.cluster._context.target.reference.users_object())
         self.cluster.send(Call(method.function, **typed_arguments(method, arguments)))
 
-    call.__name__ = call.__qualname__ = f"call_{name}"
-    is_derived = precondition(lambda test: bool(test.derive_calls) and name in test._derived_methods)
-    return is_derived(rule(arguments=_arguments(name))(call))
+    call.__name__ = call.__qualname__ = rule_name(name)
+    if_listed = precondition(lambda test: bool(test.derive_calls) and name in test._derived_methods)
+    return if_listed(rule(arguments=_arguments(name))(call))
 
 
 @st.composite
@@ -60,12 +61,12 @@ def _arguments(draw: st.DrawFn, name: str) -> dict[str, Any]:
     """Draw arguments in their JSON form, so that a failure's printed steps need no imports."""
     test = draw(st.runner())
     state = test.cluster._context.target.reference.users_object()
-    examples = Examples(state, lambda: draw(_CHOICES), lambda info: draw(_any_value(info)))
+    examples = Examples(state, lambda: draw(_CHOICES), lambda info: draw(any_value(info)))
     arguments = examples.arguments(test._derived_methods[name])
     return reject() if arguments is None else arguments
 
 
-def _any_value(info: types.StrType | types.IntType | types.FloatType) -> st.SearchStrategy[Any]:
+def any_value(info: types.StrType | types.IntType | types.FloatType) -> st.SearchStrategy[Any]:
     if isinstance(info, types.StrType):
         characters = st.characters(codec="utf-8") if HAS_ALPHABETS else st.characters().filter(_is_encodable)
         if info.pattern and HAS_ALPHABETS:
@@ -73,10 +74,14 @@ def _any_value(info: types.StrType | types.IntType | types.FloatType) -> st.Sear
         if info.pattern:
             return st.from_regex(info.pattern).filter(_is_encodable)
         return st.text(characters, min_size=info.min_length or 0, max_size=info.max_length)
-    low, high = (info.gt if info.ge is None else info.ge), (info.lt if info.le is None else info.le)
-    low = min(high or 0, 0) - _LARGE if low is None else low
-    high = max(low, 0) + _LARGE if high is None else high
+    low, high = number_range(info)
     return st.floats(low, high) if isinstance(info, types.FloatType) else st.integers(int(low), int(high))
+
+
+def number_range(info: types.IntType | types.FloatType) -> tuple[float, float]:
+    low, high = (info.gt if info.ge is None else info.ge), (info.lt if info.le is None else info.le)
+    low = min(high or 0, 0) - LARGE if low is None else low
+    return low, max(low, 0) + LARGE if high is None else high
 
 
 def _is_encodable(text: str) -> bool:

@@ -11,7 +11,7 @@ from contextvars import ContextVar
 from typing import Final
 
 from raftsim.base.errors import VacuousTestWarning
-from raftsim.testing.evidence import Evidence
+from raftsim.testing.evidence import Evidence, Location
 
 
 class Totals:
@@ -26,6 +26,18 @@ class Totals:
 _current: Final[ContextVar[Totals | None]] = ContextVar("totals", default=None)
 
 
+def current() -> Totals | None:
+    return _current.get()
+
+
+def add_note(note: str) -> None:
+    """Show a note about a simulation that isn't a property test's example."""
+    if (totals := _current.get()) is None:
+        sys.stderr.write(f"raftsim: {note}\n")
+    elif (f"note: {note}",) not in totals.summaries:
+        totals.summaries.append((f"note: {note}",))
+
+
 def add_example(name: str, evidence: Evidence) -> None:
     if totals := _current.get():
         totals.evidence[name].merge(evidence)
@@ -37,8 +49,13 @@ def add_failure(name: str) -> None:
 
 
 @contextmanager
-def collecting() -> Iterator[Totals]:
-    """Collect evidence in a block, and then warn about its gaps. An outer block also gets the summaries."""
+def collecting(location: Location | None = None) -> Iterator[Totals]:
+    """Collect evidence in a block, and then warn about its gaps. An outer block also gets the summaries.
+
+    `location` is where the test is defined, which is the caller by default.
+    """
+    caller = sys._getframe(2)
+    location = location or (caller.f_code.co_filename, caller.f_lineno)
     outer, totals = _current.get(), Totals()
     token = _current.set(totals)
     try:
@@ -49,20 +66,20 @@ def collecting() -> Iterator[Totals]:
         if name not in totals.failed:
             totals.summaries.append(evidence.summary())
             for gap in evidence.gaps():
-                _warn(f"{name}: {gap.message}" if name else gap.message, is_wrong_pass=gap.is_skipped_check)
+                where = evidence.locations.get(gap.source) or evidence.locations.get("") or location
+                _warn(f"{name}: {gap.message}" if name else gap.message, where, is_wrong_pass=gap.is_skipped_check)
     if outer is not None:
         outer.summaries += totals.summaries
 
 
-def _warn(message: str, *, is_wrong_pass: bool) -> None:
+def _warn(message: str, location: Location, *, is_wrong_pass: bool) -> None:
     """Give a warning. A filter that makes all warnings errors only fails the test if its pass is wrong."""
     try:
-        warnings.warn(message, VacuousTestWarning, stacklevel=4)
+        warnings.warn_explicit(message, VacuousTestWarning, *location)
     except VacuousTestWarning as warning:
         if is_wrong_pass or _is_chosen_as_error(message):
             raise
-        caller = sys._getframe(3)
-        warnings.showwarning(warning, VacuousTestWarning, caller.f_code.co_filename, caller.f_lineno)
+        warnings.showwarning(warning, VacuousTestWarning, *location)
 
 
 def _is_chosen_as_error(message: str) -> bool:

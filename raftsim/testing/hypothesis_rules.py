@@ -34,9 +34,22 @@ def declared_rules(test: type[RuleBasedStateMachine]) -> list[Function]:
     return [value for _, value in getmembers_static(test) if hasattr(value, _RULE)]
 
 
+def declared_initializers(test: type[RuleBasedStateMachine]) -> list[Function]:
+    """Requires CAN_RECOGNIZE_RULES."""
+    return [value for _, value in getmembers_static(test) if hasattr(value, _MARKERS[1])]
+
+
 def rule_functions(machine: RuleBasedStateMachine) -> list[Function]:
     """Return the functions of the rules and invariants, except for `@initialize` rules. Requires `observe_rules`."""
     return [rule.function for rule in _rules_and_invariants(machine)]
+
+
+def run_invariants(machine: Any) -> None:
+    """Run the invariants whose preconditions hold, as Hypothesis does after a step. Requires `observe_rules`."""
+    for invariant in machine.invariants() if callable(machine.invariants) else machine.invariants:
+        conditions = getattr(invariant, "preconditions", None) or [getattr(invariant, "precondition", None)]
+        if all(condition(machine) for condition in conditions if condition is not None):
+            invariant.function(machine)
 
 
 def _rules_and_invariants(machine: Any) -> list[Any]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable
+from contextlib import suppress
 from pkgutil import resolve_name
 from typing import Any, Final
 
@@ -57,6 +58,15 @@ def independent_examples(inherited: hypothesis.settings) -> dict[str, Any]:
     nearly the same simulation. It doesn't do that with a backend that's registered under another name.
     """
     return {"backend": "raftsim"} if HAS_INDEPENDENT_EXAMPLES and inherited.backend == "hypothesis" else {}
+
+
+def has_custom_profile() -> bool:
+    """Return whether the user has loaded a profile. Hypothesis itself loads "ci" on a CI server."""
+    built_in = []
+    for name in ("default", "ci"):
+        with suppress(InvalidArgument):
+            built_in.append(hypothesis.settings.get_profile(name))
+    return hypothesis.settings.default not in built_in
 
 
 def in_example() -> bool:

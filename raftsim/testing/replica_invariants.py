@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable
+from contextlib import suppress
+from copy import copy, deepcopy
 from functools import lru_cache, partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final, NoReturn, TypeVar
 
 from raftsim.testing.tested_cluster import TestedCluster
 
@@ -18,7 +20,8 @@ def on_every_replica(method: F) -> F:
     """Mark a method of a `ClusterStateMachine` that asserts something about the state machine.
 
     It receives a server's instance of your class whenever that server has applied a command. The server may be behind
-    the others. The method must not change the instance or use the cluster.
+    the others. The method must not change the instance or use the cluster. With `derive_calls`, it also receives the
+    instance that's tested without a cluster.
     """
     if inspect.iscoroutinefunction(method) or inspect.isgeneratorfunction(method):
         raise TypeError(f"{method.__name__} would never run, because it's a coroutine or a generator")
@@ -42,8 +45,41 @@ def watch_replicas(test: Any, cluster: TestedCluster) -> None:
 
 def _check(test: object, name: str, cluster: TestedCluster, replica: object) -> None:
     cluster._recorder.evidence.rule_runs[name] += 1
-    if getattr(test, name)(replica) is False:
+    require_not_false(name, getattr(test, name)(replica))
+
+
+def require_not_false(name: str, result: object) -> None:
+    if result is False:
         raise AssertionError(f"{name} returned False")
+
+
+class _UsesCluster(BaseException):
+    """It's not an Exception, so that the invariant doesn't catch it."""
+
+
+class _NoCluster:
+    def __getattr__(self, name: str) -> NoReturn:
+        raise _UsesCluster
+
+
+def detached_invariants(test: Any, on_cluster_use: Callable[[str], None]) -> dict[str, Callable[[Any], None]]:
+    """Return the `on_every_replica` methods of a copy of the test, so that they don't change its attributes.
+
+    The copy has no cluster. A method that uses it ends there, and `on_cluster_use` gets the method's name.
+    """
+    detached = copy(test)
+    copies: dict[int, Any] = {id(test): detached, id(test.cluster): _NoCluster()}
+    for attribute in vars(test).keys() - test._inherited_attributes:
+        with suppress(Exception):  # Something like a file can only be shared.
+            setattr(detached, attribute, deepcopy(getattr(test, attribute), copies))
+
+    def check(name: str, state: object) -> None:
+        try:
+            require_not_false(name, getattr(detached, name)(state))
+        except _UsesCluster:
+            on_cluster_use(name)
+
+    return {name: partial(check, name) for name in _invariant_names(test.__class__)}
 
 
 @lru_cache(maxsize=16)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, ClassVar, Final, Unpack
 
 from hypothesis import Phase, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
 from raftsim.base.garbage_collection import rare_collections
 from raftsim.base.tiers import PROTOCOL, Tier
@@ -26,7 +26,8 @@ from raftsim.sim.disk import BYTES
 from raftsim.testing.client_traffic import open_session, with_client_traffic
 from raftsim.testing.cluster_settings import ClusterSettings, combined_head
 from raftsim.testing.command_coverage import CommandCoverage
-from raftsim.testing.evidence import BUILT_IN
+from raftsim.testing.derived_names import is_derived, is_unlisted
+from raftsim.testing.evidence import BUILT_IN, Location
 from raftsim.testing.evidence_totals import collecting
 from raftsim.testing.examples import (
     ClusterChoices,
@@ -40,31 +41,37 @@ from raftsim.testing.hypothesis_rules import (
     CAN_RECOGNIZE_RULES,
     Function,
     LaterInitializers,
+    declared_initializers,
     declared_rules,
     observe_rules,
     rule_functions,
 )
 from raftsim.testing.hypothesis_versions import (
     HAS_INDEPENDENT_EXAMPLES,
+    has_custom_profile,
     in_example,
     independent_examples,
     is_failure,
     lost_feature,
     require_minimum,
 )
-from raftsim.testing.replica_invariants import watch_replicas
+from raftsim.testing.replica_invariants import require_not_false, watch_replicas
 from raftsim.testing.storms import KEYS, PREFIX, StormScope, generate_storm
 from raftsim.testing.strategies import fault_steps, membership_changes
 from raftsim.testing.tested_cluster import Step, TestedCluster
 from raftsim.testing.unused_names import unused_names
 from raftsim.testing.varied_setup import can_vary, varied_head
+from raftsim.testing.warning_locations import class_statement, locations
 
 if TYPE_CHECKING:
+    from raftsim.testing.first_calls import Start
     from raftsim.testing.rollout import Rollout
 
 _KEYS: Final = st.sampled_from(KEYS)
 _SERVER_NUMBERS: Final = st.integers(0, 8)
 _BUILT_IN_STEPS: Final = 18
+_DEFAULT_EXAMPLES: Final = 100  # Hypothesis's default
+_DERIVED_EXAMPLES: Final = 25
 _STORM_STEPS: Final = 160  # The limit for one example, which should stay short enough to be saved as a scenario.
 _FINAL_CHECKS: Final = "teardown", "the final checks"
 
@@ -74,7 +81,13 @@ def _clusters(draw: st.DrawFn) -> TestedCluster:
     test: ClusterStateMachine = draw(st.runner())
     choices = draw(cluster_choices(type(test).nodes))
     # Small batches and chunks would take too long with the amount of data that a test's own code may write.
-    return test.cluster_for(**choices, variant=draw(st.integers(0, 1000)) if _is_plain(type(test)) else 0)
+    variant = draw(st.integers(0, 1000)) if _is_plain(type(test)) else 0
+    if not type(test).derive_calls:
+        return test.cluster_for(**choices, variant=variant)
+    from raftsim.testing.first_calls import Start, starts  # noqa: PLC0415 - imports msgspec
+
+    test._start = Start() if _has_own_start(test) else draw(starts())
+    return test.cluster_for(**choices, variant=variant, first_calls=test._start.calls(test))
 
 
 @st.composite
@@ -114,7 +127,10 @@ class ClusterStateMachine(RuleBasedStateMachine):
     """
 
     derive_calls: ClassVar[bool | Sequence[Callable[..., object]]] = False
-    """Whether to derive a rule for each command and query of a `Replicated` machine, or the methods to do that for."""
+    """Whether to derive a rule for each command and query of a `Replicated` machine, or the methods to do that for.
+
+    The test then starts with thousands of calls to those methods without a cluster.
+    """
 
     nodes: ClassVar[int | None] = None
     """The initial number of servers. By default, each example has three or five."""
@@ -138,6 +154,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
     """The current example's cluster."""
 
     _coverage: ClassVar[CommandCoverage] = CommandCoverage("ClusterStateMachine")
+    _location: ClassVar[Location | None] = None
 
     _rollout: Rollout | None = None
 
@@ -157,14 +174,19 @@ class ClusterStateMachine(RuleBasedStateMachine):
             phases=[phase for phase in inherited.phases if phase is not Phase.explain],
             report_multiple_bugs=False,
             stateful_step_count=_step_count(cls, inherited.stateful_step_count),
+            max_examples=_example_count(cls, inherited.max_examples),
             **independent_examples(inherited),
         )
+        cls._location = class_statement(cls)
         cls._coverage = CommandCoverage(cls.__name__)
         run_test = collecting()(cls._coverage.checking(cls.TestCase.runTest))
         cls.TestCase.runTest = rare_collections()(run_test)  # type: ignore[assignment]
 
     def __init__(self) -> None:
+        own_attributes = set(vars(self))
         super().__init__()
+        self._start: Start | None = None
+        self._first_calls: Sequence[str] | None = None  # None once they've been sent
         if callable(new_machine := type(self).machine):
             require_methods(new_machine())
         self._write_count = 0
@@ -174,24 +196,32 @@ class ClusterStateMachine(RuleBasedStateMachine):
         self._observes_rules = observe_rules(self, _running)
         if self._observes_rules:
             self._later_initializers = LaterInitializers(self, "start_cluster")
+        self._inherited_attributes = set(vars(self)) - own_attributes
 
-    def cluster_for(self, variant: int = 0, **choices: Unpack[ClusterChoices]) -> TestedCluster:
+    def cluster_for(
+        self, variant: int = 0, first_calls: Sequence[str] = (), **choices: Unpack[ClusterChoices]
+    ) -> TestedCluster:
         """Create the cluster for Hypothesis's choices. The steps that a failing test prints start with this call."""
         cls = type(self)
         head = varied_head(_head_of(cls), variant) if _is_varied(cls) else _head_of(cls)
         cluster = start_example(choices, head, cls.machine, cls.mutant, cls.__name__, cls.previous_machine)
-        arguments = {**choices, "variant": variant} if variant else choices
+        self._first_calls = first_calls if cls.derive_calls else None
+        optional = {"variant": variant, "first_calls": first_calls}
+        arguments = {**choices, **{key: value for key, value in optional.items() if value}}
         cluster._expression = f"state.cluster_for({', '.join(f'{key}={value}' for key, value in arguments.items())})"
         recorder = cluster._recorder
         recorder.source = BUILT_IN
         if self._observes_rules:
             recorder.source = "teardown"  # Everything else runs inside a rule.
-            recorder.evidence.rule_runs.update({rule.__name__: 0 for rule in rule_functions(self) if _is_users(rule)})
+            rules = [rule for rule in rule_functions(self) if _is_users(rule) and not is_unlisted(cls, rule)]
+            recorder.evidence.rule_runs.update({rule.__name__: 0 for rule in rules})
         recorder.require_check(*_FINAL_CHECKS, "call super().teardown()")
         recorder.evidence.ignored_settings.update(_ignored_settings(cls))
         recorder.evidence.skipped_hooks.update(_skipped_hooks(cls))
         recorder.evidence.notes |= {note: note for note in _lost_features(self)}
         watch_replicas(self, cluster)
+        hooks = [hook for hook in ("set_up", "check_final_state", "teardown") if not cls._has_built_in(hook)]
+        recorder.evidence.locations = locations(cls, [*recorder.evidence.rule_runs, *hooks])
         if cls.previous_machine:
             from raftsim.testing.rollout import Rollout, previous_methods  # noqa: PLC0415 - imports msgspec
 
@@ -209,6 +239,18 @@ class ClusterStateMachine(RuleBasedStateMachine):
             self._session = open_session(cluster)
         with cluster._recorder.attributing_to("set_up"):
             self.set_up()
+
+    @precondition(lambda self: self._first_calls is not None)
+    @invariant()  # Unlike a rule, this follows every `@initialize` rule, and doesn't use up a step.
+    def send_first_calls(self) -> None:
+        """Start an example of `derive_calls` with calls that were found without a cluster."""
+        from raftsim.testing import first_calls  # noqa: PLC0415 - imports msgspec
+
+        calls, self._first_calls = self._first_calls, None
+        if self._start is None:
+            first_calls.send_pasted_calls(self, calls or ())
+        else:
+            first_calls.send_found_calls(self, self._start)
 
     @rule(step=fault_steps())
     def inject_fault(self, step: Step) -> None:
@@ -268,8 +310,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
     def set_up(self) -> None:
         """Override this to prepare an example. The cluster has a leader, and no rule has run yet."""
 
-    def check_final_state(self) -> None:
-        """Override this to check the cluster once it has been repaired and has converged."""
+    def check_final_state(self) -> bool | None:
+        """Override this to check the cluster once it has been repaired and has converged. Returning False fails."""
 
     def teardown(self) -> None:
         """Run the final checks, or save the example if it failed. If you override this, call it with `super`."""
@@ -282,7 +324,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
                 if self._rollout is not None:
                     self._rollout.end_example()
                 with self.cluster._recorder.attributing_to("check_final_state"):
-                    self.check_final_state()
+                    require_not_false("check_final_state", self.check_final_state())
                 # The step is impossible if no command was acknowledged.
                 self._coverage.add_example(is_idle=not self.cluster.try_step({"verify": True}))
                 self.cluster.check_expectations()
@@ -354,6 +396,24 @@ def _step_count(test: type[ClusterStateMachine], inherited: int) -> int:
         return inherited
     has_own_rules = not CAN_RECOGNIZE_RULES or any(_is_users(function) for function in declared_rules(test))
     return _BUILT_IN_STEPS if _has_storms(test) and not has_own_rules else default
+
+
+def _example_count(test: type[ClusterStateMachine], inherited: int) -> int:
+    """Run fewer examples if every call is derived, because the calls without a cluster have tested the class."""
+    is_default = inherited == _DEFAULT_EXAMPLES and not has_custom_profile()
+    is_all_derived = test.derive_calls and not test.previous_machine and not _has_own_rules(test)
+    return _DERIVED_EXAMPLES if is_default and is_all_derived else inherited
+
+
+def _has_own_rules(test: type[ClusterStateMachine]) -> bool:
+    """Return whether the test has a rule that's neither built in nor derived."""
+    return not CAN_RECOGNIZE_RULES or any(_is_users(rule) and not is_derived(rule) for rule in declared_rules(test))
+
+
+def _has_own_start(test: ClusterStateMachine) -> bool:
+    """Return whether a test with `derive_calls` has code that may expect the initial state."""
+    cls = type(test)
+    return _has_own_rules(cls) or not cls._has_built_in("set_up") or any(map(_is_users, declared_initializers(cls)))
 
 
 @lru_cache(maxsize=16)

@@ -236,9 +236,9 @@ def test_a_range_that_does_not_fit_its_type_is_rejected(hint):
 def test_only_a_call_with_an_extreme_argument_is_interrupted(monkeypatch):
     monkeypatch.setattr(extremes, "_CPU_LIMIT_S", 0.001)
     method = put(int)
-    with cpu_limit(method, {"value": 10_000}):
+    with cpu_limit(method, lambda: False):
         assert [msgspec.json.encode(number) for number in range(200_000)]
-    with pytest.raises(NeverFinishes), cpu_limit(method, {"value": 1 << 63}):
+    with pytest.raises(NeverFinishes), cpu_limit(method, lambda: True):
         any(number < 0 for number in range(1 << 63))
 
 

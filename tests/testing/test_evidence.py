@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, invariant, precondition, rule
 
 from raftsim.scenario import Cluster, Ended, RequestFailed
-from raftsim.testing import ClusterSettings, ClusterStateMachine, VacuousTestWarning, clusters
+from raftsim.testing import ClusterSettings, ClusterStateMachine, VacuousTestWarning, clusters, simulate
 from raftsim.testing.evidence_totals import collecting
 from tests.replicated.banks import Bank
 
@@ -306,3 +306,31 @@ def test_cluster_with_a_mutant_raises_the_public_exception():
     cluster = test().cluster_for(seed=0, nodes=3, snapshot_threshold=2)
     with pytest.raises(RequestFailed):
         cluster.write("a:", "b").unwrap()
+
+
+def test_a_warning_blames_rejections_and_points_to_the_rule():
+    def action(cluster):
+        cluster.call(Bank.transfer, "bob", "c", 500)
+        cluster.pause("all")
+        for _ in range(2):
+            cluster.call(Bank.transfer, "bob", "c", 1)
+        cluster.repair()
+
+    with pytest.warns(VacuousTestWarning, match=r"\(\d+ unknown, \d+ rejected\): Declined") as caught:
+        run(with_rule(action, machine=lambda: Bank({})), step_count=2)
+    assert caught[0].filename == __file__
+
+
+def test_final_check_that_returns_false_fails():
+    with pytest.raises(AssertionError, match="check_final_state returned False"):
+        run(with_rule(lambda _: None, check_final_state=lambda _: False))
+
+
+def test_simulate_notes_a_skipped_replay():
+    async def main(cluster):
+        await cluster.call(Bank.transfer, "bob", "c", 1)
+
+    lock = Lock()  # It can't be pickled.
+    with collecting() as totals:
+        simulate(main, machine=lambda: lock and Bank())
+    assert "hash seed wasn't checked" in totals.summaries[0][0]

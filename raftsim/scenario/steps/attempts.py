@@ -6,11 +6,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any, Final, Literal
 
+from raftsim.machine.user_errors import describe_error
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.registry import PRODUCTS
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.replicated.calls import Call
-from raftsim.scenario.model.call_outcome import decoded
+from raftsim.scenario.model.call_outcome import REJECTED, decoded
 from raftsim.scenario.model.direct_writes import write_in_request, write_outcome
 from raftsim.scenario.model.explicit_outcome import ExplicitOutcome
 from raftsim.scenario.model.membership import PeerChange
@@ -130,6 +131,8 @@ def finish_attempt(context: RunContext, request: ClientRequest, outcome: Outcome
 def result_and_reason(outcome: Outcome) -> tuple[str, str]:
     if outcome.ok:
         return OK, ""
+    if outcome.reason == REJECTED:
+        return REJECTED, describe_error(outcome.detail)
     failure = failure_of(outcome)
     return failure.kind, failure.reason
 

@@ -9,6 +9,7 @@ from raftsim.check.server_errors import NoException
 from raftsim.check.violation import Violation
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.sim.world import World
+from raftsim.testing import evidence_totals
 
 
 @contextmanager
@@ -20,6 +21,8 @@ def machine_checked(world: World) -> Iterator[None]:
     try:
         yield
         world.reference.check_hash_seeds(world.names[0])
+        for note in world.reference.skipped_checks().values():
+            evidence_totals.add_note(note)
     finally:
         if world.violations:
             raise InvariantBroken(world.violations[0]) from world.error_behind(world.violations[0])

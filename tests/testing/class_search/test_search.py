@@ -1,0 +1,80 @@
+"""The search without a cluster reaches commands that depend on each other, and shrinks what it finds."""
+
+import sys
+from datetime import UTC, datetime, timedelta
+from decimal import Decimal
+
+import pytest
+
+from raftsim.replicated.schema import methods_of
+from raftsim.testing.class_search import search
+from raftsim.testing.class_search.checked_instance import Subject
+from raftsim.testing.class_search.comparisons import boundaries
+from raftsim.testing.class_search.search import search_calls
+from raftsim.testing.machine_factory import factory_for
+from tests.hashseeds import outputs
+from tests.testing.class_search import shops
+
+NOON = datetime(2030, 1, 1, 12, tzinfo=UTC)
+
+
+def balanced(_request, _response, shop):
+    assert shop.is_balanced()
+
+
+def findings_for(shop):
+    return search_calls(Subject(factory_for(shop), methods_of(shop), {}, lambda: {"balanced": balanced}), examples=1)
+
+
+def test_every_command_of_a_correct_class_succeeds():
+    tracer = sys.gettrace()
+    findings = findings_for(shops.Shop)
+    assert (findings.failure, findings.notes) == (None, {})
+    assert all(findings.tallies[name].results["ok"] >= 30 for name in ("order", "pay", "refund"))
+    assert any(call.method.name == "refund" for start in findings.starts for call in start)
+    assert sys.gettrace() is tracer
+
+
+@pytest.mark.parametrize(
+    ("shop", "message", "methods"),
+    [
+        (shops.RefundsTwice, "balanced failed", "order pay refund refund"),
+        (shops.RejectsLate, "changed the state before it raised", "order pay refund"),
+        (shops.Undeclared, "isn't in its `raises`: KeyError", "order pay refund"),
+        (shops.HiddenCounter, "after a restart", "order order pay pay refund refund"),
+        (shops.WrongType, "can't be saved", "order pay refund"),
+        (shops.WrongResult, "doesn't match its hint", "customers order pay"),
+        (shops.UnorderedQuery, "two processes differ", "customers order order"),
+    ],
+)
+def test_a_deep_bug_is_found_and_shrunk(shop, message, methods):
+    failure = findings_for(shop).failure
+    assert message in str(failure.error)
+    assert sorted(call.method.name for call in failure.calls) == methods.split()
+
+
+def test_slow_methods_end_the_search_with_a_note(monkeypatch):
+    monkeypatch.setattr(search, "_CPU_S_PER_CALL", 0)
+    assert "slow" in findings_for(shops.Shop).notes
+
+
+@pytest.mark.soak
+def test_the_search_does_not_depend_on_the_hash_seed():
+    program = f"import {__name__} as t; print(t.findings_for(t.shops.Shop).tallies)"
+    first, second = outputs(program)
+    assert first == second
+
+
+@pytest.mark.parametrize(
+    ("value", "method", "expected"),
+    [
+        (1, lambda amount: 0 < amount <= 70, [70, 0]),
+        (1, lambda amount: 30 + 2 * amount > 100, [35]),
+        (Decimal(1), lambda amount: Decimal("9.50") - amount < 0, [Decimal("9.50")]),
+        (NOON, lambda now: now - NOON >= timedelta(hours=1), [NOON + timedelta(hours=1)]),
+        ("a", lambda code: f"{6 * 7}" == code, ["42"]),
+        (1, lambda number: number == "one" or number / 0, []),
+    ],
+)
+def test_boundaries(value, method, expected):
+    assert boundaries(value, method) == expected
