@@ -3,7 +3,8 @@
 - `run_setup.py` and `setup_generator.py`: a cluster's settings, network, disks, and clients
 - `rounds.py`: generates faults and requests, using `fault_mix.py` and `fault_menu.py`
 - `raft_rules/`: checks Raft's rules after each of a server's inputs, in both tiers
-- `rules.py`: checks the causes of failures outside the protocol, in `leader_rules.py` and `storage_rules.py`
+- `rules.py`: checks the causes of failures outside the protocol, in `leader_rules.py`, `storage_rules.py`, and
+  `autopilot_rules.py`
 - `promises/`: checks each response against the promises to clients
 - `all_rules.py`: enforces them in a scenario
 - `change_history.py`: when each membership change started, and whether its leader abandoned it

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from raftsim.sim.world import World
+from raftsim.storm.autopilot_rules import AutopilotRules
 from raftsim.storm.change_history import ChangeHistory
 from raftsim.storm.leader_rules import LeaderRules
 from raftsim.storm.promises.client_rules import ClientRules
@@ -16,7 +17,7 @@ from raftsim.trace.events import FAULT, Event
 _UNSUPPORTED_FAULTS: Final = ("wipe", "recover", "readdress", "peer protocol", "slow apply")
 
 
-def enforce_rules(world: World, raft_rules: RaftRules) -> None:
+def enforce_rules(world: World, raft_rules: RaftRules, *, autopilot: bool) -> None:
     """Treat a broken rule in a new world as a violation. The world must use the `raft_factory` of `raft_rules`.
 
     Those rules always apply. The others stop when a fault invalidates their assumptions.
@@ -28,6 +29,8 @@ def enforce_rules(world: World, raft_rules: RaftRules) -> None:
     history = ChangeHistory(world)
     for rules in (LeaderRules(world, history), StorageRules(world), ClientRules(world)):
         rules.on_violation = world.violations.append
+    if autopilot:
+        AutopilotRules(world).on_violation = world.violations.append
     added = [(kind, listener) for kind, count in counts.items() for listener in world.listeners[kind][count:]]
 
     def stop_if_unsupported(event: Event) -> None:

@@ -27,6 +27,7 @@ NOTHING_TO_RUN = {
     "reference/operations.md",
     "reference/python-api.md",
     "reference/raft-checks.md",
+    "reference/raft-rules.md",
     "reference/real-products.md",
     "reference/repairs.md",
     "reference/scenarios.md",

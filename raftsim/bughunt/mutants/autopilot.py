@@ -1,4 +1,4 @@
-"""Autopilot mutants, which remove servers that the cluster still needs."""
+"""Autopilot mutants, which promote or remove servers when they shouldn't."""
 
 from __future__ import annotations
 
@@ -7,8 +7,10 @@ from raftsim.bughunt.mutants.reproducer_functions.autopilot import (
     one_of_two_dead_servers_returns,
     servers_crash_one_at_a_time,
 )
+from raftsim.bughunt.mutants.reproducer_functions.rules import autopilot_replaces_voter
 from raftsim.raft import membership
 from raftsim.server import membership_planner
+from raftsim.storm.raft_rules.rule import LEADER_RULES
 
 
 @with_reproducer(one_of_two_dead_servers_returns)
@@ -39,3 +41,27 @@ def min_quorum_ignored() -> None:
     Source: Nomad's MinQuorum; consul#5922
     """
     edit(membership_planner, "_removal_blocker", ("remaining < autopilot.min_quorum", "False"))
+
+
+@with_reproducer(autopilot_replaces_voter)
+@mutant("B94", "autopilot promotes a server that isn't stable yet", needs=("membership",), failed_check=LEADER_RULES)
+def stabilization_skipped() -> None:
+    """Autopilot promotes a non-voter as soon as it's healthy.
+
+    A server that keeps failing then becomes part of the quorum.
+
+    Source: Nomad's ServerStabilizationTime
+    """
+    edit(membership_planner, "_promotion_blocker", ("record.stable_s < required_s", "False"))
+
+
+@with_reproducer(autopilot_replaces_voter)
+@mutant("B65", "autopilot removes a server although cleanup is off", needs=("crash",), failed_check=LEADER_RULES)
+def cleanup_setting_ignored() -> None:
+    """Autopilot removes dead servers even if the operator has turned that off.
+
+    A server that's down for maintenance loses its vote.
+
+    Source: Nomad's CleanupDeadServers
+    """
+    edit(membership_planner, "_removal_blocker", ("not autopilot.cleanup_dead_servers", "False"))

@@ -12,6 +12,7 @@ from raftsim.bughunt.mutants import (
     clients,
     durability,
     elections,
+    leader_rules,
     liveness,
     locks,
     machines,
@@ -19,6 +20,7 @@ from raftsim.bughunt.mutants import (
     reads,
     recovery,
     replication,
+    server_rules,
     snapshots,
     transfer,
 )
@@ -38,6 +40,8 @@ PROTOCOL_MODULES: Final = (
     clients,
     locks,
     autopilot,
+    server_rules,
+    leader_rules,
 )
 MUTANT_MODULES: Final = (*PROTOCOL_MODULES, agent_lifecycle, agent_environment)
 

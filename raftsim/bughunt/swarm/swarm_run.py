@@ -31,6 +31,7 @@ from raftsim.server.requests import OK
 from raftsim.sim.clients import Clients
 from raftsim.sim.server_config import Observer
 from raftsim.sim.workload import ITEM
+from raftsim.storm.autopilot_rules import AutopilotRules
 from raftsim.storm.fault_mix import FaultMix
 from raftsim.storm.leader_rules import LeaderRules
 from raftsim.storm.run_setup import Setup
@@ -212,6 +213,8 @@ class Execution:
             LeaderRules(self.world, self._storm.losses.history),
             StorageRules(self.world),
         ]
+        if self.setup.autopilot:
+            self._rules.append(AutopilotRules(self.world))
         self.clients = Clients(self.world, self.setup.load, plan.seed, samples=self.world.samples)
         self.checked: dict[str, int] = {}  # see Recording
 

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
-from raftsim.raft.config import Change, Config
+from raftsim.raft.config import MAX_REMOVALS, Change, Config, Removal
 from raftsim.raft.roles import LEARNER, MOVE, REMOVE, VOTER
 from raftsim.storm.raft_rules import rule
 from raftsim.storm.raft_rules.followers import Followers
@@ -29,6 +30,7 @@ class Changes:
             state = f"the last change is at index {before.config_index}, and its term starts at {self._term_start}"
             raise RuleBroken(rule.ONE_CHANGE, f"started a change with commit index {before.commit}, but {state}")
         self._check_result(old, changes, new)
+        self._check_records(old, changes, new)
         for id in sorted(set(new.voters) - set(old.voters)):
             self._check_promotion(id, new, now)
         if raft.settings.confirm_changes and new.voters != old.voters:
@@ -53,6 +55,32 @@ class Changes:
                 problem = f"gave {self._server.name(member.id)} the address {member.address}"
                 raise RuleBroken(rule.REQUESTED_CHANGE, f"{problem} instead of {addresses[member.id]}")
 
+    def _check_records(self, old: Config, changes: Sequence[Change], new: Config) -> None:
+        """A change records its removals and lost disks, and keeps the other servers' records."""
+        staying = {*new.voters, *new.learners, *new.learners_next}
+        removals = {removal.id: removal for removal in old.removed}
+        returning = set(old.returning)
+        for change in changes:
+            if change.cause and change.id not in staying:
+                index = self._server.raft.configs[-1][0]
+                removals[change.id] = Removal(change.id, index, change.cause, change.join_id)
+            if change.op == LEARNER and change.returning:
+                returning.add(change.id)
+            elif change.op != MOVE:
+                returning.discard(change.id)
+        # A member's record no longer keeps a process out.
+        expected = {replace(removal, join_id="") if id in staying else removal for id, removal in removals.items()}
+        self._require_records(rule.REQUESTED_CHANGE, new, expected, returning)
+
+    def _require_records(self, broken: Rule, config: Config, removals: set[Removal], returning: set[str]) -> None:
+        server = self._server
+        wrong = {removal.id for removal in removals.symmetric_difference(config.removed)}
+        if wrong and len(removals) <= MAX_REMOVALS:
+            raise RuleBroken(broken, f"has a missing or wrong record of the removal of {server.names(wrong)}")
+        if set(config.returning) != returning:
+            problem = f"lists {server.names(config.returning)} as waiting for a lost vote"
+            raise RuleBroken(broken, f"{problem}, instead of {server.names(returning)}")
+
     def _require_members(
         self, broken: Rule, config: Config, voters: set[str], outgoing: set[str], learners: set[str]
     ) -> None:
@@ -72,9 +100,9 @@ class Changes:
         peer = followers.peers.get(id)
         if peer is None or peer.incarnation is None or not peer.match:
             raise RuleBroken(rule.CATCH_UP, f"made {name} a voter before it had acknowledged any entry")
-        silent_s = now - max(peer.contact, peer.since)
-        if peer.match < followers.old_commit or silent_s > server.raft.settings.election_timeout_max_s:
-            lag = f"match index {peer.match} (commit index: {server.before.commit}), {silent_s:.3f} s after a contact"
+        round_s = max(peer.last_goal_s, now - peer.goal_since)
+        if round_s > server.raft.settings.election_timeout_min_s:
+            lag = f"match index {peer.match} of {server.before.last_index}, and a catch-up round of {round_s:.3f} s"
             raise RuleBroken(rule.CATCH_UP, f"made {name} a voter with {lag}")
         if not holds_vote(config, id, peer.incarnation):
             raise RuleBroken(rule.CATCH_UP, f"gave {name}'s vote to another disk than incarnation {peer.incarnation}")
@@ -104,7 +132,9 @@ class Changes:
     def check_left_joint(self) -> None:
         joint = self._server.before.config
         learners = {*joint.learners, *joint.learners_next}
-        self._require_members(rule.LEAVE_JOINT, self._server.raft.configs[-1][1], set(joint.voters), set(), learners)
+        final = self._server.raft.configs[-1][1]
+        self._require_members(rule.LEAVE_JOINT, final, set(joint.voters), set(), learners)
+        self._require_records(rule.LEAVE_JOINT, final, set(joint.removed), set(joint.returning))
 
     def check_unchanged(self) -> None:
         raft, before = self._server.raft, self._server.before

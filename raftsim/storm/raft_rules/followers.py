@@ -29,6 +29,10 @@ class Peer:
     match: int = 0
     round: int = 0  # the latest round that it answered
     contact: float = -inf  # when that round started, unless the reply took longer than an election timeout
+    # A catch-up round ends when the follower has the entries that the leader had at its start (dissertation 4.2.1).
+    goal: int = 0
+    goal_since: float = 0.0
+    last_goal_s: float = inf  # how long the last one took
     offset: int = 0  # in its last reply to a snapshot chunk
     idle_replies: int = 0  # its replies in that round since it last acknowledged more data
 
@@ -64,10 +68,13 @@ class Followers:
         if raft.progress.keys() != expected:
             problem = f"replicates to {server.names(raft.progress)} instead of {server.names(expected)}"
             raise RuleBroken(rule.MEMBERS, f"{problem} with the configuration at index {index}")
-        self.peers = {id: self.peers.get(id) or Peer(progress, now) for id, progress in raft.progress.items()}
+        self.peers = {id: self.peers.get(id) or self._new_peer(progress, now) for id, progress in raft.progress.items()}
         self.count_votes(config)
         for id, peer in self.peers.items():
             self._check_indexes(id, peer)
+
+    def _new_peer(self, progress: Progress, now: float) -> Peer:
+        return Peer(progress, now, goal=self._server.raft.log.last_index, goal_since=now)
 
     def count_votes(self, config: Config) -> None:
         for id, peer in self.peers.items():
@@ -120,7 +127,7 @@ class Followers:
         id = reply.src
         if peer.incarnation != reply.incarnation:
             if peer.incarnation is not None:  # Whatever another disk acknowledged is gone.
-                peer = self.peers[id] = Peer(server.raft.progress.get(id) or Progress(1, now), now)
+                peer = self.peers[id] = self._new_peer(server.raft.progress.get(id) or Progress(1, now), now)
             peer.incarnation = reply.incarnation
             peer.counts = holds_vote(config, id, reply.incarnation)
         if reply.round > peer.round:
@@ -137,6 +144,8 @@ class Followers:
                 peer.match = max(peer.match, reply.index)
         elif reply.ok:
             peer.match = max(peer.match, reply.index)
+            if peer.match >= peer.goal and not reply.urgent:
+                peer.goal, peer.last_goal_s, peer.goal_since = server.before.last_index, now - peer.goal_since, now
             inflight = progress.window.inflight
             if inflight and inflight[0].end <= reply.index and progress.state == REPLICATE:
                 problem = f"still waits for {server.name(id)} to acknowledge index {inflight[0].end}"

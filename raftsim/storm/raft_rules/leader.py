@@ -47,6 +47,8 @@ class Leader:
             if progress.next != self._term_start:
                 problem = f"starts with next index {progress.next} for {server.name(id)} instead of {self._term_start}"
                 raise RuleBroken(rule.START_TERM, problem)
+        if raft.sent_timeout_now:
+            raise RuleBroken(rule.START_TERM, f"starts term {raft.term} as if it had already sent TimeoutNow")
         self._check_uncommitted_bytes()
 
     def check_step_down(self) -> None:
@@ -54,9 +56,9 @@ class Leader:
         raft = self._server.raft
         reads = len(raft.new_reads) + len(raft.waiting_reads)
         if reads or raft.progress or raft.transfer_target is not None:
-            kept = f"{reads} unconfirmed reads, {len(raft.progress)} followers"
             target = self._server.name(raft.transfer_target)
-            raise RuleBroken(rule.END_TERM, f"stepped down, but kept {kept}, and a transfer to {target}")
+            kept = f"unconfirmed reads: {reads}; followers: {len(raft.progress)}; transfer target: {target}"
+            raise RuleBroken(rule.END_TERM, f"stepped down, but kept state from its leadership ({kept})")
 
     # Requests
 
@@ -174,10 +176,9 @@ class Leader:
         server, followers = self._server, self.followers
         raft = server.raft
         if raft.round == followers.round and raft.role == LEADER:
-            if now >= self.heartbeat_due:
-                raise RuleBroken(
-                    rule.HEARTBEATS, f"sent no heartbeat {now - self.heartbeat_due:.3f} s after it was due"
-                )
+            due = min(self.heartbeat_due, raft.heartbeat_deadline)
+            if now >= due:
+                raise RuleBroken(rule.HEARTBEATS, f"sent no heartbeat {now - due:.3f} s after it was due")
             return
         followers.note_rounds(now)
         self._check_rollback(now)
@@ -223,7 +224,7 @@ class Leader:
         in_contact = self.followers.in_contact(now, timeout_s, generous=generous)
         if is_quorum(config, in_contact):
             return ""
-        return f"it has only had contact with {server.names(in_contact[1:])} in the last {timeout_s:g} s"
+        return f"no quorum has replied in the last {timeout_s:g} s (in contact: {server.names(in_contact)})"
 
     def _check_rollback(self, now: float) -> None:
         raft, before, changes = self._server.raft, self._server.before, self._changes

@@ -48,8 +48,11 @@ class Transfer:
         server = self._server
         actual = server.raft.transfer_target
         if actual != self.target:
-            problem = f"is transferring to {server.name(actual)} instead of {server.name(self.target)}"
-            raise RuleBroken(rule.ABORT_TRANSFER, f"{problem}, {now - self._deadline:+.3f} s from the deadline")
+            action = "aborted" if actual is None else "continues"
+            time = f"{abs(now - self._deadline):.3f} s {'before' if now < self._deadline else 'after'} its deadline"
+            raise RuleBroken(
+                rule.ABORT_TRANSFER, f"{action} the transfer to {server.name(actual or self.target)} {time}"
+            )
 
     def check_timeout_now(self, now: float) -> None:
         """Check an input that must tell the target to campaign, if and only if the target is ready."""

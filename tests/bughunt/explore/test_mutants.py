@@ -12,6 +12,7 @@ from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.dead_ends import GOALS, DeadEndExplorer
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import Copy, MutatedPackage
+from raftsim.storm.raft_rules.rule import RULES
 
 TWO = {"nodes": 2, "terms": 1, "entries": 2, "crashes": 0, "inflight": 2}
 TWO_TERMS = {"terms": 2, "entries": 0, "crashes": 0}
@@ -109,7 +110,9 @@ def test_dead_end_is_found(id: str, bounds: dict[str, Any]) -> None:
         assert explore(package, bounds, DeadEndExplorer.__name__).violation.invariant == GOALS[1].name
 
 
-REMAINING = [id for id in CATALOGUE if id not in FOUND | DEAD_ENDS | WITH_CHANGES]
+# These mutants test Raft's rules, which the explorer doesn't check.
+FOR_RULES = {id: None for id, mutant in CATALOGUE.items() if mutant.failed_check in {rule.check for rule in RULES}}
+REMAINING = [id for id in CATALOGUE if id not in FOUND | DEAD_ENDS | WITH_CHANGES | FOR_RULES]
 SAMPLE = {"vote-forgotten", "no-opening-entry", "removal-unconfirmed"}  # one for each table of reasons
 
 

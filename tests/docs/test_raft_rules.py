@@ -1,0 +1,47 @@
+"""The table of Raft's rules is complete, and each row's mutant fails that row's check."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.run_reproducer import reproducer_file, run_reproducer_with_mutant
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage
+from raftsim.storm.raft_rules.rule import RULES
+from tests.docs.tables import REFERENCE, marked, table
+
+TABLE = table(REFERENCE / "raft-rules.md", "Rules")
+CHECKS = {rule: marked(cell)[0] for rule, cell in TABLE.column("Check").items()}
+MUTANTS = {rule: marked(cell)[0] for rule, cell in TABLE.column("Mutant").items()}
+
+
+def failure_with_rules(id):
+    """Return the check and the message with which a mutant's reproducer fails if the rules are on."""
+    mutant = CATALOGUE[id]
+    if mutant.reproducer is not None:
+        return run_reproducer_with_mutant(id, [0])[0]
+    with closing(MutatedPackage(id)) as package:
+        scenario = package.module("scenario.language.load").load(str(reproducer_file(mutant)))
+        scenario = replace(scenario, cluster=replace(scenario.cluster, check_rules=True))
+        report = package.module("scenario.runner").run_simulated(scenario, 0, lambda _: None, digested=False)
+    return report.failed_check, report.reason
+
+
+def test_table_lists_every_rule():
+    listed = {name: check for name, check in CHECKS.items() if check.endswith(" rules")}
+    assert listed == {rule.name: rule.check for rule in RULES}
+
+
+@pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.name)
+def test_rule_reports_its_mutant(rule):
+    check, message = failure_with_rules(MUTANTS[rule.name])
+    assert check == rule.check
+    assert message.endswith(f"(rule: {rule.name})")
+
+
+def test_other_checks_are_those_of_their_mutants():
+    others = {name: check for name, check in CHECKS.items() if not check.endswith(" rules")}
+    assert others == {name: CATALOGUE[MUTANTS[name]].failed_check for name in others}
