@@ -92,9 +92,12 @@ def test_tiers_agree_where_they_once_differed(fault, delay_s, name, via, fact):
     assert fact in observe(case, PROTOCOL, 0)
 
 
-def test_leave_during_a_cut_takes_effect_after_the_heal():
-    cuts = CutLinks(frozenset({("n1", "n2"), ("n1", "n3"), ("n2", "n3"), ("n3", "n1")}))
-    assert not mismatch(Case(3, cuts, NOTICE_S, BY_NAME["leave (n2)"], "n3"))
+@pytest.mark.parametrize("tier", [PROTOCOL, AGENT])
+@pytest.mark.parametrize("cuts", ["n1>n3 n2>n3", "n1>n2 n1>n3 n2>n3 n3>n1"])
+def test_leave_during_a_cut_takes_effect_after_the_heal(tier, cuts):
+    fault = CutLinks(frozenset(tuple(link.split(">")) for link in cuts.split()))
+    facts = observe(Case(3, fault, NOTICE_S, BY_NAME["leave (n2)"], LEADER), tier, 0, cuts_like_live=tier == AGENT)
+    assert "after the fault, voters: ['n1', 'n3']" in facts
 
 
 def test_every_membership_request_is_compared():
