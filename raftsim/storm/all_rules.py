@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
+from raftsim.check.violation import Violation
 from raftsim.sim.world import World
 from raftsim.storm.autopilot_rules import AutopilotRules
 from raftsim.storm.change_history import ChangeHistory
@@ -22,7 +24,7 @@ def enforce_rules(world: World, raft_rules: RaftRules, *, autopilot: bool) -> No
 
     Those rules always apply. The others stop when a fault invalidates their assumptions.
     """
-    raft_rules.on_violation = world.violations.append
+    raft_rules.on_violation = partial(_report_after_turn, world)
     if raft_rules.violation is not None:
         world.violations.append(raft_rules.violation)
     counts = {kind: len(listeners) for kind, listeners in world.listeners.items()}
@@ -40,3 +42,10 @@ def enforce_rules(world: World, raft_rules: RaftRules, *, autopilot: bool) -> No
             added.clear()
 
     world.listeners[FAULT].append(stop_if_unsupported)
+
+
+def _report_after_turn(world: World, violation: Violation) -> None:
+    """Let the server finish its turn first, because an invariant that the same input violates matters more."""
+    due = world.timeline.due
+    # The server only asks for that turn after the input, so this has to queue twice.
+    due.append(lambda: due.append(partial(world.violations.append, violation)))

@@ -18,12 +18,14 @@ CHECKS = {rule: marked(cell)[0] for rule, cell in TABLE.column("Check").items()}
 MUTANTS = {rule: marked(cell)[0] for rule, cell in TABLE.column("Mutant").items()}
 
 
-def failure_with_rules(id):
+def failure_with_rules(id, monkeypatch):
     """Return the check and the message with which a mutant's reproducer fails if the rules are on."""
     mutant = CATALOGUE[id]
     if mutant.reproducer is not None:
         return run_reproducer_with_mutant(id, [0])[0]
     with closing(MutatedPackage(id)) as package:
+        all_rules = package.module("storm.all_rules")  # Otherwise, an invariant in the same turn would come first.
+        monkeypatch.setattr(all_rules, "_report_after_turn", lambda world, broken: world.violations.append(broken))
         scenario = package.module("scenario.language.load").load(str(reproducer_file(mutant)))
         scenario = replace(scenario, cluster=replace(scenario.cluster, check_rules=True))
         report = package.module("scenario.runner").run_simulated(scenario, 0, lambda _: None, digested=False)
@@ -36,8 +38,8 @@ def test_table_lists_every_rule():
 
 
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.name)
-def test_rule_reports_its_mutant(rule):
-    check, message = failure_with_rules(MUTANTS[rule.name])
+def test_rule_reports_its_mutant(rule, monkeypatch):
+    check, message = failure_with_rules(MUTANTS[rule.name], monkeypatch)
     assert check == rule.check
     assert message.endswith(f"(rule: {rule.name})")
 

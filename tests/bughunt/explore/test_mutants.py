@@ -51,6 +51,7 @@ NOT_EXPLORED = {  # mutant module -> the feature that explore doesn't model
     "clients": "requests, and the limit of uncommitted entries",
     "durability": "disks: a write ends before the next input",
     "liveness": "clocks",
+    "locks": "locks",
     "machines": "the state machine",
     "membership": "joint configurations, and changes that involve snapshots, clocks, transfers, or requests",
     "reads": "reads",

@@ -144,6 +144,7 @@ def _start(
         3, seed=seed, settings=settings, node_settings=node_settings, network=network, raft_factory=rules.raft_factory
     )
     enforce_rules(world, rules, autopilot=node_settings is not None and node_settings.autopilot)
+    rules.on_violation = world.violations.append  # ahead of any invariant
     _write(world, 1)
     world.run(0.3)
     leader = elected(world)
