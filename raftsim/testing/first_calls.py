@@ -33,6 +33,7 @@ from raftsim.testing.evidence import BUILT_IN
 from raftsim.testing.hypothesis_rules import run_invariants
 from raftsim.testing.machine_factory import factory_for
 from raftsim.testing.replica_invariants import detached_invariants
+from raftsim.testing.version_search import VersionSearch
 
 _WITHIN_S: Final = 30.0  # The test's network may be slow or lossy.
 _EMPTY_STARTS: Final = 4  # One example in this many starts from the initial state.
@@ -44,6 +45,7 @@ class _Run:
 
     totals: object
     findings: Findings | None = None
+    version_search: VersionSearch | None = None
     is_confirmed: bool = False
     cluster_only: set[str] = field(default_factory=set)  # invariants that only work in a cluster
     partly_checked: set[str] = field(default_factory=set)
@@ -70,7 +72,10 @@ class Start:
     kept: bytes = b""
 
     def calls(self, test: object) -> list[str]:
-        findings = _run_of(test).findings
+        run = _run_of(test)
+        findings = run.findings
+        if run.version_search is not None and run.version_search.failure is not None:
+            return []
         if findings is not None and findings.failure is not None:
             return [call.text for call in findings.failure.calls]
         if findings is None or not findings.starts or self.number % _EMPTY_STARTS == 0:
@@ -93,6 +98,7 @@ def send_found_calls(test: Any, start: Start) -> None:
     for name in run.cluster_only | run.partly_checked:
         evidence.notes[name] = f"{name} depends on the cluster, so the calls without a cluster didn't fully check it"
     if findings.failure is None:
+        _compare_versions(test, run)
         _send(test, _parsed(test, start.calls(test)))
         return
     was_confirmed, run.is_confirmed = run.is_confirmed, True
@@ -108,7 +114,28 @@ def send_found_calls(test: Any, start: Start) -> None:
 
 def send_pasted_calls(test: Any, texts: Sequence[str]) -> None:
     """Do what `send_found_calls` did in the example whose steps were printed."""
+    if not texts:
+        _compare_versions(test, _Run(None))
     _reproduce(test, _Run(None), _parsed(test, texts))
+
+
+def _compare_versions(test: Any, run: _Run) -> None:
+    """Search for a disagreement with `previous_machine`, and reproduce it while the servers still run that version."""
+    rollout, reference = test._rollout, test.cluster._context.target.reference
+    if rollout is None:
+        return
+    if run.version_search is None:
+        run.version_search = VersionSearch(reference.versions, {} if rollout.is_finished else reference.history())
+        run.version_search.run(rollout.methods, derived_methods(type(test)), settings().max_examples)
+    if (failure := run.version_search.failure) is None:
+        test.cluster._recorder.evidence.notes["versions"] = run.version_search.note
+        return
+    try:
+        _send(test, failure.calls)
+        raise InvariantBroken(Violation(EQUAL_ANSWERS, test.cluster.now, "", str(failure.error.__cause__)))
+    except InvariantBroken as error:
+        error.add_note(_describe(test, failure))
+        raise
 
 
 def _reproduce(test: Any, run: _Run, calls: list[EncodedCall]) -> None:

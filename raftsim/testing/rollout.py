@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping
 from random import Random
 from typing import Any, Final
 
@@ -13,7 +13,7 @@ from raftsim.replicated.schema import methods_of
 from raftsim.server.requests import OK
 from raftsim.sim.version_pair import require_adapter
 from raftsim.sim.versions import CURRENT, PREVIOUS, ROLLBACK, UPGRADE
-from raftsim.testing import derived_rules
+from raftsim.testing.derived_names import derived_methods, rule_name
 from raftsim.testing.evidence import BUILT_IN, NO_EFFECT, STEP, Action
 from raftsim.testing.machine_factory import factory_for
 from raftsim.testing.tested_cluster import TestedCluster
@@ -21,18 +21,14 @@ from raftsim.testing.tested_cluster import TestedCluster
 _MAX_SWITCHES: Final = 6  # An example must stay short enough to be saved as a scenario.
 
 
-def previous_methods(test: Any) -> list[Method]:
+def previous_methods(test: Any) -> dict[str, Method]:
     """Return the previous version's methods that a test class derives calls to. Raises TypeError."""
     state: Any = require_adapter(factory_for(test.previous_machine)()).state
     methods = methods_of(state.__class__)
-    names = list(methods) if test.derive_calls is True else [each.__name__ for each in test.derive_calls or ()]
-    return [methods[name] for name in names if name in methods and not _has_own_rule(test, name)]
-
-
-def _has_own_rule(test: Any, name: str) -> bool:
-    """A test that replaces a derived rule may keep count of that method's calls."""
-    rule_name = f"call_{name}"
-    return hasattr(test, rule_name) and getattr(getattr(test, rule_name), "__module__", "") != derived_rules.__name__
+    names = set(derived_methods(test))
+    if test.derive_calls is True:  # This includes the methods that the current version has lost.
+        names |= {name for name in methods if not hasattr(test, rule_name(name))}
+    return {name: method for name, method in methods.items() if name in names}
 
 
 class Rollout:
@@ -41,13 +37,14 @@ class Rollout:
     Once every server is upgraded for good, `is_finished` is true, and callers may use what the current version adds.
     """
 
-    def __init__(self, cluster: TestedCluster, methods: Sequence[Method]) -> None:
+    def __init__(self, cluster: TestedCluster, methods: Mapping[str, Method]) -> None:
         reference = cluster._context.target.reference
         assert reference is not None
         assert reference.versions is not None
         self.is_finished = False
+        self.methods = methods
         self._cluster = cluster
-        self._methods = methods
+        self._commands = [method for method in methods.values() if method.is_command]
         self._reference = reference
         self._versions = reference.versions
         self._rng = Random(cluster.seed)
@@ -114,9 +111,9 @@ class Rollout:
         self._send_call()
 
     def _send_call(self) -> None:
-        if not self._methods:
+        if not self._commands:
             return
-        method = self._rng.choice([method for method in self._methods if method.is_command] or self._methods)
+        method = self._rng.choice(self._commands)
         examples = Examples(self._reference.users_object(), lambda: self._rng.getrandbits(8), extremes=False)
         if (arguments := examples.arguments(method)) is not None:
             self._cluster.send(Call(method.function, **typed_arguments(method, arguments)))

@@ -401,7 +401,7 @@ def _step_count(test: type[ClusterStateMachine], inherited: int) -> int:
 def _example_count(test: type[ClusterStateMachine], inherited: int) -> int:
     """Run fewer examples if every call is derived, because the calls without a cluster have tested the class."""
     is_default = inherited == _DEFAULT_EXAMPLES and not has_custom_profile()
-    is_all_derived = test.derive_calls and not test.previous_machine and not _has_own_rules(test)
+    is_all_derived = test.derive_calls and not _has_own_rules(test)
     return _DERIVED_EXAMPLES if is_default and is_all_derived else inherited
 
 

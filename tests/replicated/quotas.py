@@ -101,6 +101,13 @@ class RaisedLimit(Quotas):
 
 
 @dataclass
+class FavorsRoot(Quotas):
+    @command(raises=Exceeded)
+    def grant(self, name: str, amount: int) -> Grant:
+        return super().grant(name, self.LIMIT if name == "root-user" else amount)
+
+
+@dataclass
 class CountsCalls(Quotas):
     calls: int = 0
 

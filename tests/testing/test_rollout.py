@@ -6,6 +6,7 @@ import pytest
 from hypothesis import Phase, settings
 from hypothesis.stateful import rule
 
+from raftsim.scenario import InvariantBroken
 from raftsim.scenario.language.load import load
 from raftsim.scenario.runner import run_simulated
 from raftsim.testing import ClusterStateMachine, VacuousTestWarning
@@ -40,14 +41,13 @@ def count_in(evidence, noun):
     return int(re.search(rf"(\d+) {noun}", evidence)[1])
 
 
-@pytest.mark.filterwarnings("ignore:.*call_:raftsim.testing.VacuousTestWarning")  # A few examples don't run every rule.
 def test_a_compatible_version_passes_after_upgrades_and_rollbacks():
     evidence = run(Extended)
     assert count_in(evidence, "upgrade") >= 4
     assert count_in(evidence, "rollback") >= 1
+    assert "note: the versions agreed on" in evidence
 
 
-@pytest.mark.filterwarnings("ignore:.*call_:raftsim.testing.VacuousTestWarning")
 def test_a_rename_passes_with_a_note_about_rollbacks():
     evidence = run(quotas.Renamed)
     assert count_in(evidence, "upgrade") >= 4
@@ -55,13 +55,24 @@ def test_a_rename_passes_with_a_note_about_rollbacks():
 
 
 def test_a_raised_constant_fails_and_its_scenario_reproduces_it(tmp_path):
-    with pytest.raises(Exception, match=r"disagree on 'grant .*\(Quotas in .*\(RaisedLimit in") as caught:
-        run(quotas.RaisedLimit, examples=20)
+    with pytest.raises(InvariantBroken, match=r"disagree on 'grant .*\(Quotas in .*\(RaisedLimit in") as caught:
+        run(quotas.RaisedLimit)
     file = tmp_path / "Upgrade.yaml"
     seed = int(re.search(r"-seed=(\d+)", file.read_text())[1])
     report = run_simulated(load(str(file)), seed, lambda _: None)
     assert report.verdict == "violated"
     assert re.search("the versions disagree.*", str(caught.value))[0] in report.reason
+
+
+def test_a_case_that_only_the_current_version_has_is_found_without_a_cluster():
+    with pytest.raises(InvariantBroken, match="disagree") as caught:
+        run(quotas.FavorsRoot)
+    assert "favorsroot.grant(name='root-user', amount=" in "".join(caught.value.__notes__)
+
+
+def test_a_bug_in_the_previous_version_only_gets_a_note():
+    evidence = run(Quotas, examples=1, previous_machine=quotas.Crashes)
+    assert re.search(r"A search ended early, because 'grant .*Crashes.grant", evidence)
 
 
 def test_a_tests_own_call_to_a_new_command_waits_for_the_upgrade():
