@@ -11,7 +11,7 @@ they're loaded when a class is first used.
 - `arguments.py` decodes and checks arguments, `json_cursor.py` splits large ones, and `decoded_calls.py` keeps them
   until they're used.
 - `snapshot_format.py` splits a state into records, and `capture.py` copies them before the state changes.
-  `snapshot_reader.py` restores and checks them.
+  `snapshot_reader.py` restores and checks them. `field_defaults.py` lets an older class skip unused fields.
 - `examples.py` derives arguments from the values in `choices.py`, and `extremes.py` explains the extreme ones.
 
 A server only knows the `Machine` protocol. `machine/plain_class.py` lets other code apply the adapter without importing

@@ -18,6 +18,7 @@
 - `workload.py`: the operations that those clients perform
 - `reference_machine.py`: the checker for custom state machines, with `state_audit.py`, `hash_seed_check.py`, and
   `machine_history.py`
+- `versions.py` and `version_pair.py`: servers that run two versions of a replicated class
 - `sample_requests.py`: the requests that clients send to a custom state machine
 
 Every fault counts how often it takes effect, so a fault that did nothing doesn't go unnoticed. The simulator doesn't

@@ -13,7 +13,8 @@ A property test's cluster is in `tested_cluster.py`, and `examples.py` ties it t
 modules report what a pass proved, and `unused_names.py` finds settings that have no effect.
 `hypothesis_versions.py` and `hypothesis_rules.py` have every use of Hypothesis's private names.
 `derived_rules.py` and `replica_invariants.py` test a custom state machine. `class_search/` first tests it without a
-cluster, and `first_calls.py` passes the results to the examples.
+cluster, and `first_calls.py` passes the results to the examples. With a previous version of the class,
+`version_search.py` compares the two, and `rollout.py` upgrades the servers.
 `storms.py` and `varied_setup.py` adapt the generators in `raftsim.storm`.
 
 pytest discovers the plugin automatically once raftsim is installed.
