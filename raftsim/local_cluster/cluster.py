@@ -465,6 +465,9 @@ class LocalCluster:
     def _start(self, nodes: Sequence[ClusterNode]) -> None:
         launched: list[ClusterNode] = []
         try:
+            for node in nodes:
+                if not (node.runs_product or node.has_config()):  # Its directory was deleted.
+                    self._write_config(node)
             self._prepare_empty_nodes(nodes)
             for node in nodes:
                 forget_process_faults(node)

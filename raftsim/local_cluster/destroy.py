@@ -15,7 +15,7 @@ from raftsim.base.mount_points import remove_directory
 from raftsim.local_cluster.cluster import STOP_TIMEOUT_S, require_unowned
 from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.local_node import CONFIG, KILL_WAIT_S, LOG, read_process
+from raftsim.local_cluster.local_node import KILL_WAIT_S, LOG, launched_agents, read_process, uses_config
 
 
 def destroy_cluster(directory: Path) -> Path | None:
@@ -45,27 +45,15 @@ def servers_of(directory: Path) -> list[ProcessId]:
     A PID file may be missing, and a copy of a cluster's directory has the original's PID files. So the proof is that
     a process was launched with one of this directory's configurations, or that it's recorded and writes to the log.
     """
-    recorded = {process: path.parent for path in directory.glob("*/pid") if (process := read_process(path))}
-    servers = {process for process, home in recorded.items() if system.prints_to(process.pid, home / LOG)}
-    for pid, arguments in system.command_lines():
-        process = ProcessId.of(pid) if any(_is_config_in(directory, word) for word in arguments) else None
-        # Read the arguments again, in case the PID was reused meanwhile.
-        if process and (process in recorded or _is_launched_agent(arguments)) and system.command_line(pid) == arguments:
+    servers = set(launched_agents(directory))
+    for path in directory.glob("*/pid"):
+        process = read_process(path)
+        if process and (
+            system.prints_to(process.pid, path.with_name(LOG))
+            or uses_config(system.command_line(process.pid), directory)
+        ):
             servers.add(process)
     return [server for server in servers if server.state() != DEAD]
-
-
-def _is_config_in(directory: Path, argument: str) -> bool:
-    path = Path(argument.removeprefix("-config="))
-    is_config = path.is_absolute() and path.name == CONFIG
-    return is_config and os.path.realpath(path.parent.parent) == os.path.realpath(directory)
-
-
-def _is_launched_agent(arguments: list[str]) -> bool:
-    """Return whether this is a command line from `start_agent`."""
-    return ("-m", "raftsim", "agent") in zip(arguments, arguments[1:], arguments[2:], strict=False) and any(
-        word.startswith("-ready-fd=") for word in arguments
-    )
 
 
 def _stop(servers: list[ProcessId]) -> None:

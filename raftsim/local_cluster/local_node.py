@@ -12,7 +12,7 @@ import os
 import signal
 import subprocess
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import closing, suppress
 from http.client import HTTPException, HTTPMessage, IncompleteRead
 from pathlib import Path
@@ -123,6 +123,13 @@ class ClusterNode:
         """Look for files, because a wipe leaves mount points and links in place."""
         return (self.raft_dir / IDENTITY_FILE).exists() or any((self.raft_dir / WAL).glob("*.wal"))
 
+    def has_all_files(self) -> bool:
+        """Return whether the server has the files that it needs to restart with its data."""
+        return (self.raft_dir / IDENTITY_FILE).exists() and any((self.raft_dir / WAL).glob("*.wal"))
+
+    def has_config(self) -> bool:
+        return (self.directory / CONFIG).exists()
+
     def has_snapshots(self) -> bool:
         return any((self.raft_dir / SNAPSHOTS).glob("*.snap"))
 
@@ -154,7 +161,10 @@ class ClusterNode:
 
     def process(self) -> ProcessId | None:
         """Return this node's most recent process, whether or not it's still running."""
-        return read_process(self.directory / "pid")
+        process = read_process(self.directory / "pid")
+        if process or self.runs_product or self.has_config():
+            return process
+        return next(iter(launched_agents(self.directory.parent, self.plan.name)), None)  # Its directory was deleted.
 
     def state(self) -> str:
         """Return RUNNING, PAUSED, or DEAD."""
@@ -367,6 +377,26 @@ def read_process(path: Path) -> ProcessId | None:
         return None
 
 
+def launched_agents(cluster_directory: Path, name: str = "") -> list[ProcessId]:
+    """Search all processes for those that `ClusterNode.launch` started for a cluster, or for one of its servers."""
+    agents = []
+    for pid, arguments in system.command_lines():
+        is_agent = ("-m", "raftsim", "agent") in zip(arguments, arguments[1:], arguments[2:], strict=False)
+        is_launched = is_agent and any(word.startswith("-ready-fd=") for word in arguments)
+        process = ProcessId.of(pid) if is_launched and uses_config(arguments, cluster_directory, name) else None
+        if process and system.command_line(pid) == arguments:  # The PID may have been reused meanwhile.
+            agents.append(process)
+    return agents
+
+
+def uses_config(arguments: Sequence[str], cluster_directory: Path, name: str = "") -> bool:
+    """Return whether a command line has the configuration of one of a cluster's servers."""
+    paths = (Path(word.removeprefix("-config=")) for word in arguments)
+    homes = [path.parent for path in paths if path.is_absolute() and path.name == CONFIG]
+    directory = os.path.realpath(cluster_directory)
+    return any(os.path.realpath(home.parent) == directory and name in ("", home.name) for home in homes)
+
+
 def start_agent(arguments: list[str], log_fd: int, ready_fd: int) -> subprocess.Popen[bytes]:
     """Run `raftsim` with an agent's arguments. The agent writes a line to `ready_fd` once it accepts requests."""
     return subprocess.Popen(
@@ -427,6 +457,7 @@ def read_object(path: Path) -> dict[str, Any]:
 
 def write_atomically(path: Path, text: str) -> None:
     """Atomically write a file that other threads and processes may be reading."""
+    path.parent.mkdir(exist_ok=True)
     temp_path = path.with_suffix(".tmp")
     temp_path.write_text(text)
     temp_path.replace(path)

@@ -15,8 +15,9 @@ from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster_spec import Plan
 from raftsim.local_cluster.history import HistoryEvent, Membership
 from raftsim.raft.roles import LEADER
-from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
+from raftsim.scenario.interactive.recorded_steps import MAX_PAUSE_S, ONE_LEADER, RecordedSteps, transfer_steps
 from raftsim.scenario.interactive.user_steps import FINAL_WAIT
+from raftsim.scenario.language.durations import parse_seconds
 from raftsim.scenario.language.write_faults import repair_step
 from raftsim.scenario.language.yaml_output import Step
 
@@ -51,6 +52,7 @@ class ScenarioFromLog(RecordedSteps):
         self._up: set[str] = set()
         self._isolated: set[str] = set()
         self._link_steps: list[Step] = []  # the link faults in effect, except for isolations
+        self._clogs: list[tuple[float, Step]] = []  # when each clog since the last heal started, and its step's value
         self._repairs: list[Step] = []  # the steps that clear the other faults in effect
         self._may_have_exited: set[str] = set()  # the servers that had a disk fault since they started
         self.requires_effects = True
@@ -100,6 +102,7 @@ class ScenarioFromLog(RecordedSteps):
                 yield from self._heal()
                 yield from self._link_steps
         elif event.what in (action_log.HEAL, action_log.CLEAR):
+            self._end_clogs(event.time)
             if event.what == action_log.HEAL or self._isolated or self._link_steps:
                 yield from self._heal()
             self._link_steps.clear()
@@ -107,13 +110,13 @@ class ScenarioFromLog(RecordedSteps):
                 yield from self._repairs
                 self._repairs.clear()
         elif event.step:
-            yield from self._fault(event.step, name)
+            yield from self._fault(event.step, name, event.time)
         elif event.what in _VERBS:
             if event.what == Isolate.name:
                 self._isolated.add(name)
             yield {_VERBS[event.what]: name}
 
-    def _fault(self, logged: Mapping[str, Any], server: str) -> Iterator[Step]:
+    def _fault(self, logged: Mapping[str, Any], server: str, time: float) -> Iterator[Step]:
         """Yield a logged step, without the servers that never joined, and remember how to clear its fault."""
         self.requires_effects = False  # The writes that the fault affected aren't recorded.
         ((verb, value),) = logged.items()
@@ -121,6 +124,8 @@ class ScenarioFromLog(RecordedSteps):
             step = {verb: _among(value, self._known)}
             if _has_links(step):
                 self._link_steps.append(step)
+                if "clog" in value:
+                    self._clogs.append((time, step[verb]))
                 yield step
         elif server in self._known:
             repair = repair_step(Repair(DiskFault if verb == DiskFault.name else STEP_FAULTS[verb].family, server))
@@ -130,6 +135,14 @@ class ScenarioFromLog(RecordedSteps):
             if verb == DiskFault.name and any(DISK_FAULTS[key].errors for key in value if key in DISK_FAULTS):
                 self._may_have_exited.add(server)
             yield dict(logged)
+
+    def _end_clogs(self, time: float) -> None:
+        """Turn the clogs that would outlast a heal into cuts, because a scenario's `heal` doesn't end a clog."""
+        for since, link in self._clogs:
+            if (parse_seconds(link["clog"]) or 0) > min(time - since, MAX_PAUSE_S):
+                del link["clog"]
+                link["cut"] = True
+        self._clogs.clear()
 
     def _heal(self) -> Iterator[Step]:
         self._isolated.clear()

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from urllib.parse import urlsplit
 
+from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.products.autopilot_settings import AutopilotSettings
 from raftsim.server.status_types import ServerStatus
 
@@ -210,9 +211,9 @@ class LocalProcess:
     stop_reason: str = ""  # why it exited, if its log says so
     api_address: str = ""
     raft_address: str = ""
+    lacks_files: bool = False  # it's running without a log or an identity on the disk, as an empty server also does
     # These are only read if there's something to repair.
     is_recovering: bool = False  # `raftsim cluster recover` hasn't finished
-    has_link_faults: bool = False
     log: LogSummary | None = None
     is_empty: bool = False
     is_corrupt: bool = False
@@ -233,6 +234,7 @@ class Survey:
     product: str  # a key of the registry
     rounds: tuple[Round, ...]
     processes: tuple[LocalProcess, ...] = ()
+    faults: tuple[InjectedFault, ...] = ()  # in a local cluster
     client_flags: tuple[str, ...] = ()  # the options that other commands also need to reach these servers
 
 

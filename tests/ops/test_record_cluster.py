@@ -52,6 +52,25 @@ def test_recorded_steps_keep_names_and_leaders() -> None:
     ]
 
 
+def test_faults_are_recorded_and_cleared() -> None:
+    link = {"link": {"from": ["n1"], "to": ["n2", "n4"], "delay": "5ms"}}
+    disk = {"disk": {"node": "n2", "fail": "sync"}}
+    recorded = recorded_steps(
+        HistoryEvent(2.0, action_log.STEP, "", step=link),
+        HistoryEvent(2.0, action_log.STEP, "n2", step=disk),
+        HistoryEvent(2.0, action_log.CLEAR, ""),
+        HistoryEvent(2.0, action_log.RESTART, "n2"),
+    )
+    assert recorded[3:] == [
+        "link {'from': ['n1'], 'to': ['n2'], 'delay': '5ms'}",  # n4 never joined
+        "disk {'node': 'n2', 'fail': 'sync'}",
+        "heal all",
+        "disk {'node': 'n2', 'repair': True}",
+        "crash n2",
+        "restart n2",
+    ]
+
+
 def test_membership_changes_are_recorded() -> None:
     transfer = "PUT path=/v1/operator/raft/transfer-leadership?address=127.0.0.1%3A5002 status="
     recorded = recorded_steps(

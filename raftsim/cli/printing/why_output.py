@@ -11,9 +11,9 @@ from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.findings import Finding, Step
-from raftsim.ops.why.gaps import notes
+from raftsim.ops.why.gaps import printed_notes
 from raftsim.ops.why.repair.plan import Repair
-from raftsim.ops.why.report import headline, reasons, remarks, reporting_status
+from raftsim.ops.why.report import further_reasons, headline, remarks, reporting_status
 
 _HEALTH_STYLES: Final = {Health.HEALTHY: Style.GOOD, Health.OUTAGE: Style.BAD}
 
@@ -22,13 +22,13 @@ def format_diagnosis(diagnosis: Diagnosis) -> str:
     verdict = verdict_line(escaped(headline(diagnosis)), _HEALTH_STYLES.get(diagnosis.health, Style.WARNING))
     repair = diagnosis.repair
     paragraphs = [verdict, *(_finding_text(finding, with_steps=repair is None) for finding in diagnosis.findings)]
-    status, details = reporting_status(diagnosis), reasons(diagnosis)
+    status, details = reporting_status(diagnosis), further_reasons(diagnosis)
     if status and details:
         title = f"As reported by {status_reasons.label(status, status['id'])}:"
         paragraphs.append(format_lines([title, *(INDENT + sentence for sentence in details)]))
     if repair:
         paragraphs += _repair_paragraphs(repair)
-    paragraphs += ("\n".join(map(_step_text, remarks(diagnosis))), format_lines(notes(diagnosis)))
+    paragraphs += ("\n".join(map(_step_text, remarks(diagnosis))), format_lines(printed_notes(diagnosis)))
     return "\n\n".join(filter(None, paragraphs))
 
 

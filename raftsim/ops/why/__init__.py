@@ -6,8 +6,8 @@
 3. Prove. `leadership.py`, `log_progress.py`, `gossip_pool.py`, `server_state.py`, `latency.py`, `reliability.py`,
    and `cluster_state.py` derive only what the evidence shows. Any fact can be unknown.
 4. Run every rule in `cluster_rules.py`, `commit_rules.py`, `server_rules.py`, `status_rules.py`, `removal_rules.py`,
-   and `transfer_rules.py`. Rules return the data in `findings.py`, with text from `evidence.py` and `repair_steps.py`.
-   `diagnosis.py` combines the results.
+   `transfer_rules.py`, and `local_rules.py`. Rules return the data in `findings.py`, with text from `evidence.py` and
+   `repair_steps.py`. `diagnosis.py` combines the results.
 5. Plan. For a raftsim cluster, `repair/` turns all findings into one ordered repair.
 6. Render. `report.py` builds the headline and the JSON document, and `gaps.py` adds what couldn't be verified.
 

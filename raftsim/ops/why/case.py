@@ -6,11 +6,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from raftsim.base.phrases import listed
+from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.ops.why.cluster_state import ClusterState
 from raftsim.ops.why.commands import api_command
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import State
 from raftsim.products.facts import Product
+from raftsim.products.observation import LocalProcess
 from raftsim.products.observer import Repairs
 
 
@@ -21,6 +23,8 @@ class Case:
     repairs: Repairs
     display_names: dict[str, str]  # by server key
     client_flags: tuple[str, ...] = ()
+    processes: tuple[LocalProcess, ...] = ()  # of a local cluster, including those that aren't members
+    faults: tuple[InjectedFault, ...] = ()
 
     @property
     def working_address(self) -> str:

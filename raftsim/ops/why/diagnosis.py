@@ -15,6 +15,7 @@ from raftsim.ops.why.commit_rules import commit_findings
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step, gravest_first
 from raftsim.ops.why.gossip_pool import is_in_pool
 from raftsim.ops.why.grouping import Group, group_by_cluster
+from raftsim.ops.why.local_rules import fault_advice, injected_faults, local_findings, unreliable_servers
 from raftsim.ops.why.names import display_names
 from raftsim.ops.why.removal_rules import removal_advice, removed_servers
 from raftsim.ops.why.repair.plan import Repair
@@ -64,7 +65,12 @@ class Diagnosis:
 
     @property
     def tolerance(self) -> int | None:
-        return self.case.cluster.tolerance if self.writable else None
+        cluster = self.case.cluster
+        if not self.writable or cluster.tolerance is None:
+            return None
+        unreliable = unreliable_servers(self.case)
+        reliable = [voter for voter in cluster.in_state(WORKING, cluster.voters) if voter not in unreliable]
+        return max(0, min(cluster.tolerance, len(reliable) - cluster.quorum))
 
     @property
     def has_members(self) -> bool:
@@ -100,9 +106,15 @@ def diagnose(survey: Survey) -> Diagnosis:
         if any(seen.source is Source.GIVEN or seen in replacements or is_in_pool(seen, main_group) for seen in group)
         or any(seen.address in local for seen in group)
     )
-    findings = [*_several_clusters(case, other_cases), *_findings(case)]
+    findings = [*_several_clusters(case, other_cases), *_findings(case), *local_findings(case)]
     for other in other_cases:
         findings += (finding for finding in _findings(other) if _still_applies(finding, other, case))
+    advice = [*removal_advice(case), *lookup_advice(case), *promotion_advice(case), *membership_advice(case)]
+    if case.faults:
+        if findings or not case.cluster.is_fully_verified or any(fault.is_blocking for fault in case.faults):
+            findings.append(injected_faults(case))
+        else:
+            advice.append(fault_advice(case))
     repair = plan_repair((case, *other_cases), findings, survey) if survey.product == RAFTSIM else None
     return Diagnosis(
         case=case,
@@ -111,7 +123,7 @@ def diagnose(survey: Survey) -> Diagnosis:
         writable=_writable(case, other_cases),
         findings=repair.divide_among(findings) if repair else gravest_first(findings),
         repair=repair,
-        advice=(*removal_advice(case), *lookup_advice(case), *promotion_advice(case), *membership_advice(case)),
+        advice=tuple(advice),
     )
 
 
@@ -128,6 +140,8 @@ def _case(survey: Survey, group: Group) -> Case:
         repairs=observer.repairs,
         display_names=display_names(cluster.servers),
         client_flags=survey.client_flags,
+        processes=survey.processes,
+        faults=survey.faults,
     )
 
 

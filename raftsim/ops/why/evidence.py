@@ -34,8 +34,7 @@ def own_view(own: Observation, case: Case) -> str:
 def _sentences(server: Server, case: Case) -> Iterator[str]:
     api, claim = server.observation, case.cluster.claim
     if server.process and (server.process.paused or not server.process.running):
-        yield f"Its process {'is paused' if server.process.paused else 'has exited'}."
-        return
+        return  # The summary says all that's known.
     if server.foreign:
         yield f"The server at {server.foreign.address} reports a different cluster."
     elif api and api.responded:

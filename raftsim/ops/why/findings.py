@@ -13,6 +13,7 @@ class Cause(StrEnum):
 
     SEVERAL_CLUSTERS = "several-clusters"
     NO_QUORUM = "no-quorum"
+    INJECTED = "injected"
     QUOTA = "quota"
     ALARM = "alarm"
     FOREIGN = "foreign"

@@ -24,15 +24,25 @@ def missing_evidence(diagnosis: Diagnosis) -> list[Step]:
 
 def notes(diagnosis: Diagnosis) -> list[str]:
     """Return the limits of a verdict that more access wouldn't remove."""
+    return [*_idle_note(diagnosis), *_version_note(diagnosis)]
+
+
+def printed_notes(diagnosis: Diagnosis) -> list[str]:
+    """Return the notes for the text output, which keeps a healthy raftsim cluster's verdict to one line."""
+    return _version_note(diagnosis) if diagnosis.repair is not None else notes(diagnosis)
+
+
+def _idle_note(diagnosis: Diagnosis) -> list[str]:
+    is_idle = diagnosis.health is Health.HEALTHY and not diagnosis.case.cluster.progress.saw_commit
+    return ["No commit was observed, but every member has the committed entries."] if is_idle else []
+
+
+def _version_note(diagnosis: Diagnosis) -> list[str]:
     case = diagnosis.case
-    sentences = []
-    if diagnosis.health is Health.HEALTHY and not case.cluster.progress.saw_commit:
-        sentences.append("No commit was observed, but every member has the committed entries.")
     versions = [seen.version for seen in case.cluster.observations]
     versions += [server.member.version for server in case.cluster.members]
-    if diagnosis.seen_from and (warning := case.product.untested_warning(versions)):
-        sentences.append(warning)
-    return sentences
+    warning = case.product.untested_warning(versions)
+    return [warning] if diagnosis.seen_from and warning else []
 
 
 def _unfinished(diagnosis: Diagnosis) -> list[str]:

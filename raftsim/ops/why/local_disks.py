@@ -1,4 +1,4 @@
-"""Reads what only a repair needs from a local cluster: its link faults, and the logs of servers that can't respond."""
+"""Reads what only a repair needs from a local cluster: the logs of servers that can't respond."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from pathlib import Path
 
 from raftsim.agent.peers_json import PEERS_JSON
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.cluster_faults import link_faults
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.log_corruption import corrupt_offsets
 from raftsim.local_cluster.recovery_journal import is_unfinished
 from raftsim.local_cluster.stored_logs import StoredLog, read_stored_log
 from raftsim.products.observation import LocalProcess, LogSummary, Member, Origin
@@ -18,13 +18,12 @@ from raftsim.server.raft_status import quorums, removals
 from raftsim.server.storage.errors import DataLost, StorageError
 
 
-def with_disks_and_links(processes: Sequence[LocalProcess], directory: Path) -> tuple[LocalProcess, ...]:
+def with_disks(processes: Sequence[LocalProcess], directory: Path) -> tuple[LocalProcess, ...]:
     with suppress(ClusterError):  # The cluster may have been destroyed in the meantime.
         cluster = LocalCluster.open(directory)
-        impaired = {name for link in link_faults(cluster) for name in link}
         is_recovering = is_unfinished(directory)
         return tuple(
-            replace(_with_disk(process, cluster), has_link_faults=process.name in impaired, is_recovering=is_recovering)
+            replace(_with_disk(process, cluster), is_recovering=is_recovering)
             for process in processes
             if process.name in cluster.nodes
         )
@@ -34,6 +33,8 @@ def with_disks_and_links(processes: Sequence[LocalProcess], directory: Path) -> 
 def _with_disk(process: LocalProcess, cluster: LocalCluster) -> LocalProcess:
     node = cluster.nodes[process.name]
     if process.running and not process.paused:
+        return process
+    if process.lacks_files or corrupt_offsets(node):  # Resuming it or clearing the fault may bring its data back.
         return process
     try:
         if (node.raft_dir / PEERS_JSON).exists():  # Its next start replaces the configuration.

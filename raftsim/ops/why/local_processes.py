@@ -8,8 +8,11 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from raftsim.agent.process import DEAD, PAUSED
+from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import Plan, load_plan
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.faults_in_effect import faults_in_effect
+from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
 from raftsim.products.observation import LocalProcess
@@ -24,6 +27,12 @@ def local_processes(addresses: Sequence[str]) -> tuple[LocalProcess, ...]:
     scheme = "https" if plan.spec.tls else "http"
     name = directory.name if cluster_names()[1:] else ""
     return tuple(local_process(node, scheme, name) for node in _nodes(directory, plan))
+
+
+def local_faults(directory: Path) -> tuple[InjectedFault, ...]:
+    with suppress(ClusterError):  # The cluster may have been destroyed in the meantime.
+        return tuple(faults_in_effect(LocalCluster.open(directory)))
+    return ()
 
 
 def local_cluster_at(addresses: Sequence[str]) -> tuple[Path, Plan] | None:
@@ -53,4 +62,5 @@ def local_process(node: ClusterNode, scheme: str, cluster_name: str = "") -> Loc
         stop_reason=node.stop_reason() if state == DEAD else "",
         api_address=f"{scheme}://{node.plan.http_address}",
         raft_address=node.plan.rpc_address,
+        lacks_files=state != DEAD and not node.has_all_files(),
     )

@@ -58,6 +58,15 @@ def reasons(diagnosis: Diagnosis) -> list[str]:
     return status_reasons.problems(status)
 
 
+def further_reasons(diagnosis: Diagnosis) -> list[str]:
+    """Return the `reasons` that add to the findings. Otherwise, they would only describe the same problems again."""
+    status, findings = reporting_status(diagnosis), diagnosis.findings
+    if status is None or not any(finding.servers for finding in findings):
+        return reasons(diagnosis)
+    is_blocked = status["role"] == "leader" and status["why"]["change_waits"] is not None
+    return status_reasons.change(status) if is_blocked else []
+
+
 def remarks(diagnosis: Diagnosis) -> list[Step]:
     """Return what couldn't be verified, followed by optional advice."""
     return [*missing_evidence(diagnosis), *diagnosis.advice]

@@ -24,9 +24,9 @@ class _Problem(NamedTuple):
 
 
 def server_findings(case: Case) -> Iterator[Finding]:
-    removed = removed_servers(case)
+    reported_elsewhere = [*removed_servers(case), *status_rules.mistyped_peers(case)]
     for server in case.cluster.servers:
-        if server in removed:
+        if server in reported_elsewhere:
             continue
         rule = _RULES.get(case.cluster.state(server), _other_problem)
         problem = rule(server, case)

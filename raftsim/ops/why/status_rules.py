@@ -66,6 +66,15 @@ def removed_ids(case: Case) -> set[str]:
     return {id for id, cause in status["why"].get("removed", {}).items() if cause == REQUESTED} if status else set()
 
 
+def mistyped_peers(case: Case) -> list[Server]:
+    """Return a local cluster's non-voters that don't match any of its servers, and that no server has heard from."""
+    local = {(process.id, process.raft_address) for process in case.processes}
+    peers = [peer for status in statuses(case) for peer in status["configuration"]["servers"]] if local else []
+    heard = {peer["id"] for peer in peers if peer["voter"] or peer["name"] or peer.get("alive")}
+    ids = {peer["id"] for peer in peers if (peer["id"], peer["address"]) not in local} - heard
+    return [server for server in case.cluster.members if server.member.id in ids]
+
+
 def promotion_advice(case: Case) -> Iterator[Step]:
     """Describe how each non-voter can become a voter."""
     status = leader_status(case)
@@ -98,10 +107,12 @@ def lookup_advice(case: Case) -> Iterator[Step]:
 
 def _rejected_connections(case: Case) -> Iterator[Finding]:
     reporters: dict[tuple[str, str], str] = {}
-    removed = removed_ids(case)
+    ignored = removed_ids(case) | set(keys_of(mistyped_peers(case)))
+    # A connection also fails if its other end stops during the handshake.
+    ignored.update(process.id for process in case.processes if process.paused or not process.running)
     for status in statuses(case):
         for id, reason in status["why"].get("rejected", {}).items():  # earlier releases don't report this
-            if removed.isdisjoint((id, status["id"])):
+            if ignored.isdisjoint((id, status["id"])):
                 reporters.setdefault((id, reason), status["id"])
     for (id, reason), reporter in sorted(reporters.items()):
         ends = _servers(case, [id, reporter])

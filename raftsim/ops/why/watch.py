@@ -15,7 +15,7 @@ from raftsim.api_client.client import ApiError
 from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.leadership import LEASE_S
-from raftsim.ops.why.local_processes import local_cluster_at, local_processes
+from raftsim.ops.why.local_processes import local_cluster_at, local_faults, local_processes
 from raftsim.ops.why.reliability import Risk
 from raftsim.ops.why.server_state import State
 from raftsim.products.facts import RAFTSIM
@@ -59,19 +59,21 @@ def watch(servers: Servers, client_flags: tuple[str, ...] = ()) -> Diagnosis:
         discover = discover or has_unqueried_members or bool(diagnosis.findings) or diagnosis.case.cluster.claim is None
         time.sleep(_INTERVAL_S if previous else _FIRST_INTERVAL_S)
         previous = diagnosis
-    if diagnosis.findings and survey.processes:
-        survey = _with_local_disks(survey, servers)
+    if survey.processes and (found := local_cluster_at([client.address for client in servers.clients])):
+        survey = _with_local_state(survey, found[0], needs_repair=bool(diagnosis.findings))
         with reading_statuses(survey.product):
             diagnosis = diagnose(survey)
     _record(survey)
     return diagnosis
 
 
-def _with_local_disks(survey: Survey, servers: Servers) -> Survey:
-    from raftsim.ops.why.local_disks import with_disks_and_links  # noqa: PLC0415 - it's slow to import
+def _with_local_state(survey: Survey, directory: Path, *, needs_repair: bool) -> Survey:
+    survey = replace(survey, faults=local_faults(directory))
+    if not (needs_repair or survey.faults):
+        return survey
+    from raftsim.ops.why.local_disks import with_disks  # noqa: PLC0415 - it's slow to import
 
-    found = local_cluster_at([client.address for client in servers.clients])
-    return replace(survey, processes=with_disks_and_links(survey.processes, found[0])) if found else survey
+    return replace(survey, processes=with_disks(survey.processes, directory))
 
 
 def _given_server_responded(latest: Round) -> bool:

@@ -55,7 +55,6 @@ def why(stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixtu
 def test_healthy_cluster(stub: Stub) -> None:
     serve(stub, leader_status())
     expected = "Healthy: leader n1, 3/3 voters up, tolerates 1 failure\n"
-    expected += "\nNo commit was observed, but every member has the committed entries.\n"
     assert run("why", "-check", NOMAD_ADDR=stub.address) == (0, expected, "")
 
 
@@ -75,7 +74,7 @@ def test_degraded_cluster_output(stub: Stub, why: Why) -> None:
     code, out = why()
     assert code == 0
     assert out.startswith(f"{verdict}\n\nn2 isn't responding.\n")
-    assert f"As reported by n1.global:\n    {reason}\n" in out
+    assert reason not in out  # It would repeat the finding.
 
     code, out = why("-json", "-check")
     document = json.loads(out)

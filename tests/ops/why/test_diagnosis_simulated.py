@@ -291,10 +291,7 @@ def test_pending_autopilot_promotion_is_healthy() -> None:
         assert diagnosis.health is Health.HEALTHY
         assert "n4 is a non-voter. Autopilot will promote it later: " in format_diagnosis(diagnosis)
     world.run(15)
-    assert format_diagnosis(diagnosed(world, "n4")) == (
-        "Healthy: leader n1, 4/4 servers up, tolerates 1 failure\n\n"
-        "No commit was observed, but every member has the committed entries."
-    )
+    assert format_diagnosis(diagnosed(world, "n4")) == "Healthy: leader n1, 4/4 servers up, tolerates 1 failure"
 
 
 def from_statuses(*statuses: dict[str, Any]) -> Diagnosis:

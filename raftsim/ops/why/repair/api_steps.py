@@ -37,9 +37,13 @@ class ApiSteps:
         command = self._command("operator raft remove-peer", peer_flag(id, address))
         return Step(f"Remove {name}", command, destructive=True, condition=condition, servers=frozenset({id}))
 
-    def back_up(self, filename: str) -> Step:
-        command = self._command("operator snapshot save", filename)
+    def back_up(self, filename: str, *flags: str) -> Step:
+        command = self._command("operator snapshot save", *flags, filename)
         return Step(f"Back up {self.contact.name}'s cluster", command, servers=self.contact.keys)
+
+    def restore(self, filename: str, condition: str) -> Step:
+        command = self._command("operator snapshot restore", filename)
+        return Step("Restore the backup", command, destructive=True, condition=condition, servers=self.contact.keys)
 
     def _command(self, name: str, *arguments: str) -> str:
         return api_command(name, self.contact.api_address, *self.flags, *arguments)

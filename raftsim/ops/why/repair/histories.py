@@ -40,6 +40,10 @@ class History:
 
         return max(self.holders, key=suitability)
 
+    @property
+    def backup_name(self) -> str:
+        return f"history-{self.log.history_id}.snap"
+
     def member(self, replica: Replica) -> Member | None:
         return next((member for member in self.log.members if member.id == replica.id), None)
 

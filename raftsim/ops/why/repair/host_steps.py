@@ -61,6 +61,12 @@ def start_empty(replicas: Sequence[Replica], contact: Replica) -> Iterator[Step]
         yield _step(f"Restart {names(remote)} {_join_settings(contact)}", remote)
 
 
+def restart_and_wait(replica: Replica) -> Step:
+    assert replica.process is not None
+    command = cluster_command(replica.process, "node", "restart", "-wait", replica.name)
+    return _step(f"Start {replica.name}, and wait until it has caught up", [replica], command)
+
+
 def replace_rejected_data(replicas: Sequence[Replica], contact: Replica) -> Step:
     condition = (
         f"{names(replicas, 'or')} exits because its data is corrupt or isn't its own, and you accept losing any writes"

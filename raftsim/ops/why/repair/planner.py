@@ -11,19 +11,23 @@ from dataclasses import replace
 from itertools import permutations
 from typing import Final
 
-from raftsim.ops.why.case import Case
+from raftsim.ops.why.case import Case, keys_of
 from raftsim.ops.why.findings import Cause, Finding, Step
+from raftsim.ops.why.local_rules import clears_everything, without_files
 from raftsim.ops.why.repair import host_steps
 from raftsim.ops.why.repair.api_steps import ApiSteps
 from raftsim.ops.why.repair.histories import History, candidates, find_histories
 from raftsim.ops.why.repair.host_steps import names
 from raftsim.ops.why.repair.inventory import ABSENT, Presence, Replica, take_inventory
+from raftsim.ops.why.repair.lost_files import rebuild, start_over
 from raftsim.ops.why.repair.plan import Repair
 from raftsim.ops.why.repair.quorum_plan import plan_quorum
+from raftsim.ops.why.status_rules import mistyped_peers
 from raftsim.products.observation import Reachability, Survey
 
 # The planner can't fix these problems, so it includes the rules' own steps.
 _NEEDS_INSPECTION: Final = (Cause.DISK, Cause.LAGGING, Cause.PERMISSION, Cause.TLS)
+_EFFECTS_OF_FAULTS: Final = (Cause.DISK, Cause.LAGGING, Cause.NETWORK)
 _RUNNING: Final = (Presence.PAUSED, Presence.HIDDEN)  # Such a server probably still has its data.
 _CHECK_AGAIN: Final = Step("Check again with every server's address in -address")
 
@@ -32,19 +36,41 @@ def plan_repair(cases: Sequence[Case], findings: Sequence[Finding], survey: Surv
     """Return the repair for all findings. The first case is the main cluster."""
     if not findings:
         return Repair()
-    replicas = take_inventory(cases, survey)
+    replicas = _after_clearing(take_inventory(cases, survey), cases[0])
     if process := next((process for process in survey.processes if process.is_recovering), None):
         condition = "you still accept losing the writes that the unfinished recovery announced"
         return Repair((host_steps.recover_locally(process, replicas, condition),))
+    clearing = [step for finding in findings if finding.cause is Cause.INJECTED for step in finding.steps]
+    if clearing:
+        findings = [finding for finding in findings if finding.cause not in _EFFECTS_OF_FAULTS]
     histories = find_histories(replicas, cases)
     if histories and (histories[0].has_had_leader or histories[0].can_elect):
         repair = _Planner(replicas, histories, findings, cases[0]).plan()
     else:
         repair = _plan_without_data(replicas, findings)
+    if clearing:  # Any other problem shows in the next diagnosis.
+        return replace(repair, steps=(*clearing, *repair.steps))
     # The remaining problems may be effects of the others, so their rules' steps could contradict the plan.
     remaining = [finding for finding in findings if not repair.steps or _is_independent(finding, repair, histories)]
     checks = [step for finding in remaining for step in finding.steps if not step.destructive]
     return replace(repair, steps=tuple(dict.fromkeys([*repair.steps, *checks])) or (_CHECK_AGAIN,))
+
+
+def _after_clearing(replicas: Sequence[Replica], case: Case) -> list[Replica]:
+    """Return the servers as they'll be once the injected faults are cleared, without the peers that don't exist."""
+    mistyped = keys_of(mistyped_peers(case))
+    real = [replica for replica in replicas if replica.process or replica.id not in mistyped]
+    if not clears_everything(case):
+        return real
+    # A fault is also the likely reason that a server stopped.
+    return [
+        replace(
+            replica,
+            presence=Presence.HIDDEN if replica.presence is Presence.PAUSED else replica.presence,
+            process=replica.process and replace(replica.process, stop_reason=""),
+        )
+        for replica in real
+    ]
 
 
 def _is_independent(finding: Finding, repair: Repair, histories: Sequence[History]) -> bool:
@@ -93,9 +119,11 @@ class _Planner:
 
     def plan(self) -> Repair:
         if not self._quorum.is_forced:
-            return Repair((*self._revive(), *self._restore_membership()), tuple(self._replacements()))
+            steps = (*self._revive(), *self._restore_membership())
+            return Repair(steps or tuple(self._rebuild_deleted_files()), tuple(self._replacements()))
         if self._unknown:
-            return Repair(tuple(self._revive()) or (_CHECK_AGAIN,), tuple(self._last_resort()))
+            check_again = () if self._case.faults else (_CHECK_AGAIN,)
+            return Repair(tuple(self._revive()) or check_again, tuple(self._last_resort()))
         return Repair(tuple(self._recover()))
 
     # Steps that lose nothing
@@ -107,7 +135,7 @@ class _Planner:
                 # With retry_join, starting a removed server would add it back.
                 is_outsider = kept.leader and not kept.member(replica) and replica.id not in kept.log.removals
                 yield host_steps.bring_back(replica, f"{replica.name} should be a member" if is_outsider else "")
-        if suspects := self._with_broken_links():
+        if not self._case.faults and (suspects := self._with_broken_links()):
             yield host_steps.restore_links(suspects)
         yield from _inspections(self._findings)
         for announcement in self._quorum.announcements:
@@ -116,7 +144,7 @@ class _Planner:
     def _with_broken_links(self) -> list[Replica]:
         kept = self._kept
         blamed = {key for finding in self._findings if finding.cause is Cause.NETWORK for key in finding.servers}
-        suspects = {one for one in self._wanted if one.keys & blamed or (one.process and one.process.has_link_faults)}
+        suspects = {one for one in self._wanted if one.keys & blamed}
         running = [replica for replica in kept.holders if replica.status and kept.member(replica)]
         for first, second in permutations(running, 2):
             if first.misses(second):
@@ -137,17 +165,31 @@ class _Planner:
         emptied = [one for one in self._wanted if not (one.is_empty or one.is_unknown or one in kept.holders)]
         empty = [replica for replica in self._wanted if replica.is_empty and replica not in self._quorum.needed]
         to_start = [*emptied, *(replica for replica in empty if emptied or self._needs_restart(replica))]
-        steps = [*discards, *host_steps.start_empty(to_start, kept.contact), *self._remove_displaced()]
+        mistyped = [server.member for server in mistyped_peers(self._case)]
+        removals = [
+            self._api.remove(f"the peer at {peer.address}", peer.id, peer.address, "you added it by mistake")
+            for peer in mistyped
+        ]
+        steps = [*removals, *discards, *host_steps.start_empty(to_start, kept.contact), *self._remove_displaced()]
         for replica in self._wanted:
             # Moving a data directory aside can change the server's ID.
             has_new_id = replica in emptied and not replica.process and replica.id != replica.address
             if self._may_advertise_wrong_address(replica):
                 steps += self._correct_address(replica)
+            elif any(peer.id == replica.id for peer in mistyped):
+                steps += self._add(replica, replica.id)
             elif has_new_id or not (replica.is_unknown or kept.member(replica)):
                 steps += self._add(replica, "" if has_new_id else replica.id)
         if steps and not kept.leader:
             yield self._api.await_leader()
         yield from steps
+
+    def _rebuild_deleted_files(self) -> Iterator[Step]:
+        """Only rebuild in a cluster that otherwise works, because each rebuilt server needs a quorum without it."""
+        keys = keys_of(without_files(self._case))
+        if keys and self._kept.leader and all(finding.servers == keys for finding in self._findings):
+            lost = [replica for replica in self._kept.holders if not replica.keys.isdisjoint(keys)]
+            yield from rebuild(lost, self._kept, self._api)
 
     def _needs_restart(self, empty: Replica) -> bool:
         """An empty server that waits although there's a leader remembers another history."""
@@ -206,7 +248,7 @@ class _Planner:
 
     def _discard(self, history: History, holders: Sequence[Replica]) -> Iterator[Step]:
         if holders and history.leader and history.contact.process:  # A wipe keeps no copy.
-            yield replace(self._api, contact=history.contact).back_up(f"history-{history.log.history_id}.snap")
+            yield replace(self._api, contact=history.contact).back_up(history.backup_name)
         condition = f"you want to keep {self._kept.contact.name}'s cluster and accept losing {_writes_in(history)}"
         yield from host_steps.discard(holders, condition)
 
@@ -228,6 +270,9 @@ class _Planner:
 
     def _recover(self) -> Iterator[Step]:
         survivor = self._quorum.survivor
+        if survivor.process and survivor.process.lacks_files:
+            yield from start_over(survivor, self._replicas, self._kept, self._api)
+            return
         if survivor.process:
             for history in self._other_histories:
                 if not self._kept.supersedes(history):  # `cluster recover` would choose it, or refuse to choose.

@@ -1,6 +1,7 @@
 """Applies a swarm plan to a local cluster, and repairs it with nothing but the printed commands.
 
 A local cluster has fewer faults than a simulated one, so each action becomes the closest command, or is skipped.
+After the plan, the operator may also make a mistake that only a local cluster's diagnosis can see.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
@@ -28,12 +30,22 @@ from tests.ops.why.following.rounds import Document, StepFailed
 _SETTLE_S = 30
 _SELF_HEALING_S = 8
 _VERBS = {
-    **dict.fromkeys(("crash", "power_off", "cut_power", "interrupt_file", "fail_disk", "fill_disk"), "kill"),
-    **dict.fromkeys(("cut", "cut_link", "drop_messages", "partition", "reject_connections"), "isolate"),
-    **dict.fromkeys(("pause", "stall_disk"), "pause"),
+    **dict.fromkeys(("crash", "power_off", "cut_power", "interrupt_file"), "kill"),
     **dict.fromkeys(("move", "reuse_address"), "readdress"),
+    "reject_connections": "isolate",
+    "pause": "pause",
     "stop": "stop",
     "wipe": "wipe",
+}
+# One of these `raftsim cluster` commands stands for each action. {} is a list of servers.
+_FAULTS = {
+    "cut": ["partition {}"],
+    "partition": ["partition {}", "partition bridge {}", "partition ring {}"],
+    "cut_link": ["link {} -cut", "link all {} -cut", "link {} -clog=10m"],
+    "drop_messages": ["link {} -loss=100%", "link {} -both -delay=3s", "link all {} -bandwidth=1kbit"],
+    "stall_disk": ["node disk {} -stall=forever", "node disk {} -slow=10000", "node slow {} -apply=1s"],
+    "fail_disk": ["node disk {} -fail=write", "node disk {} -fail=sync", "node disk {} -read-only"],
+    "fill_disk": ["node disk {} -fill=0"],
 }
 
 
@@ -45,6 +57,12 @@ def break_local_cluster(plan: RunPlan, site: LiveSite) -> bool:
         site.apply(
             step, plan.random_for(step), ends=step.at_s + step.arguments.get("for_s", plan.storm_s) < plan.storm_s
         )
+    rng = Random(plan.seed)
+    names = list(site.cluster.nodes)
+    if rng.random() < 0.3:
+        site.add_mistyped_peer()
+    if rng.random() < 0.3:
+        site.delete_data(*rng.sample(names, rng.randint(1, len(names))))
     return bool(site.settle(_SELF_HEALING_S))
 
 
@@ -88,6 +106,20 @@ class LiveSite:
         if ended and ended.code == 0:
             self._removed.add(name)
 
+    def add_mistyped_peer(self) -> None:
+        """Start a server, and add it with its HTTP address."""
+        if self.raftsim("cluster node add").code == 0:
+            added = self.cluster.plan.nodes[-1]
+            id_flag = "" if added.id == added.rpc_address else f"-peer-id={added.id}"
+            self._on_leader("operator raft add-peer", f"-peer-address={added.http_address} {id_flag}")
+
+    def delete_data(self, *names: str) -> None:
+        """Delete the data directories of those servers that are running."""
+        for node in (self.cluster.nodes[name] for name in names):
+            if node.state() != DEAD:
+                self.transcript.append(f"$ rm -r {node.plan.data_dir}")
+                shutil.rmtree(node.plan.data_dir)
+
     def recover_alone(self, name: str) -> None:
         """Recover one server with peers.json, and make the mistake of leaving the others as they are."""
         node = self.cluster.nodes[name]
@@ -105,6 +137,12 @@ class LiveSite:
             self.node(verb, *names)
             if ends:
                 self.node("restart", *names)
+        elif commands := _FAULTS.get(step.action):
+            self._write()
+            self.raftsim(f"cluster {rng.choice(commands).format(','.join(self._select(step, rng)))}")
+            self._write()
+            if ends:
+                self.raftsim("cluster heal -all")
         elif step.action in ("remove", "remove_wrong_peer", "make_spare"):
             for name in self._select(step, rng):
                 if step.arguments.get("how", "running") != "running":
@@ -180,6 +218,8 @@ class LiveSite:
             assert not any(log.last_term for log in logs.values()), "a server has data"
             self._writes.clear()
             self._removed.clear()
+        elif "that it hasn't applied" in condition:
+            self._removed.clear()
         elif match := re.search(r"keep (\w+)'s cluster", condition):
             assert logs[command.rsplit(maxsplit=1)[-1]].history != logs[match[1]].history, "the history isn't separate"
             self._writes = self._stored_writes([match[1]])
@@ -201,6 +241,10 @@ class LiveSite:
         leader = leader_of(statuses)
         if leader is None or leader.membership is Membership.UNKNOWN:
             return "there's no leader"
+        nodes = self.cluster.nodes
+        addresses = {node.plan.rpc_address for node in nodes.values()}
+        if any(peer["address"] not in addresses for peer in leader.raft["configuration"]["servers"]):
+            return "a peer doesn't exist"
         for status in statuses:
             if not status.membership.is_member:
                 if (
@@ -216,6 +260,8 @@ class LiveSite:
                 return f"{status.name} doesn't follow the leader"
             if raft["applied_index"] < index or raft["why"]["memory"]:
                 return f"{status.name} hasn't caught up"
+            if not nodes[status.name].has_data():
+                return f"{status.name} has no files"
         return ""
 
     def check_writes(self) -> None:

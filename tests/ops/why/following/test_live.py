@@ -134,6 +134,38 @@ def test_server_without_a_log_is_replaced_but_an_unreadable_one_is_kept(site: Li
     repair(site)
 
 
+@pytest.mark.parametrize("raft_protocol", [2, pytest.param(3, marks=pytest.mark.soak)])
+def test_mistyped_peer_is_removed(site: LiveSite, raft_protocol: int) -> None:
+    site.start(raft_protocol=raft_protocol)
+    site.add_mistyped_peer()
+    assert "remove-peer" in commands(site)[0]
+    repair(site)
+
+
+@pytest.mark.unforked
+def test_running_servers_without_files_are_rebuilt_without_a_loss(site: LiveSite) -> None:
+    site.start()
+    site.delete_data("n1", "n2")
+    shutil.rmtree(site.cluster.nodes["n3"].directory)
+    assert site.why()["Tolerance"] == 0
+    repair(site)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("servers", [1, 2])
+def test_server_without_files_is_rebuilt_although_the_quorum_needs_it(site: LiveSite, servers: int) -> None:
+    site.start(servers)
+    site.delete_data("n1")
+    repair(site)
+
+
+def test_only_copy_without_files_is_backed_up_before_it_stops(site: LiveSite) -> None:
+    site.start()
+    site.node("wipe", "n2", "n3")
+    site.delete_data("n1")
+    repair(site)
+
+
 def test_corrupt_server_is_replaced(site: LiveSite) -> None:
     site.start()
     site.node("stop", "n2")
