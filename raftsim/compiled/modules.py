@@ -68,6 +68,7 @@ _COMPILED: Final = (
 )
 # Simulations spend almost no time in these modules, so compiling them would only make the build slower.
 _RARELY_USED: Final = {
+    "bughunt/swarm/aimed_steps.py",
     "bughunt/swarm/backups.py",
     "bughunt/swarm/blocks.py",
     "bughunt/swarm/change_faults.py",
@@ -76,6 +77,7 @@ _RARELY_USED: Final = {
     "bughunt/swarm/fault_parameters.py",
     "bughunt/swarm/final_repair.py",
     "bughunt/swarm/lock_clients.py",
+    "bughunt/swarm/lulls.py",
     "bughunt/swarm/plan_generator.py",
     "bughunt/swarm/plan_validation.py",
     "bughunt/swarm/slow_network.py",

@@ -2,6 +2,7 @@
 
 - `run_setup.py` and `setup_generator.py`: a cluster's settings, network, disks, and clients
 - `rounds.py`: generates faults and requests, using `fault_mix.py` and `fault_menu.py`
+- `milestones.py`: the brief states that a run counts, and that a step can wait for
 - `raft_rules/`: checks Raft's rules after each of a server's inputs, in both tiers
 - `rules.py`: checks the causes of failures outside the protocol, in `leader_rules.py`, `storage_rules.py`, and
   `autopilot_rules.py`

@@ -11,6 +11,7 @@ from raftsim.raft.roles import LEADER, LEARNER, REMOVE, VOTER
 from raftsim.sim.disk import RECORDS
 from raftsim.storm.fault_menu import draw_server_fault, fault_arguments
 from raftsim.storm.fault_mix import FaultMix
+from raftsim.storm.milestones import CHANGE, SUBJECT
 from raftsim.storm.run_setup import MAX_SERVERS, Setup
 from raftsim.storm.setup_generator import COMMAND_LIMIT_BYTES
 
@@ -48,7 +49,7 @@ class Rounds:
         mix, server = self._mix, self._server()
         choices: list[tuple[float, Callable[[], None]]] = [
             (REPAIR_PROBABILITY, partial(self._add, "repair")),
-            (mix.crash, partial(self._crash, "crash", server=server)),
+            (mix.crash, partial(self._crash, server=server)),
             (mix.cut, partial(self._cut_links, server)),
             (mix.pause, partial(self._add, "pause", server=server)),
             (mix.change, partial(self._change, server)),
@@ -84,10 +85,10 @@ class Rounds:
         if self._chance(self._mix.restore):
             self._add(rng.choice(["save", "restore"]), server=self._server())
 
-    def _crash(self, action: str, **arguments: Any) -> None:
+    def _crash(self, **arguments: Any) -> None:
         if self._chance(self._mix.windows):
             arguments["down_s"] = self._settings.election_timeout_min_s * self._rng.uniform(0.5, 2)
-        self._add(action, **arguments)
+        self._add("crash", **arguments)
 
     def _cut_links(self, server: str) -> None:
         match self._rng.randrange(4):
@@ -126,7 +127,8 @@ class Rounds:
 
     def _maybe_interrupt_change(self) -> None:
         if self._chance(self._mix.leader_fault):
-            self._crash("crash_on_change", after_s=self._rng.uniform(0, self._settings.election_timeout_max_s / 10))
+            delay_s = self._rng.uniform(0, self._settings.election_timeout_max_s / 10)
+            self._crash(server=SUBJECT, trigger=CHANGE, delay_s=delay_s)
 
     def _transfer(self, server: str) -> None:
         if peer := self._rng.choice(["", *self.names]):

@@ -89,7 +89,7 @@ class _Storm:
                 self._read(self._server())
             self._wait(*_GAPS)
             # A storm can't wait for a change to start, so it interrupts a change right after requesting it.
-            for action, arguments in sorted(rounds.draw(), key=lambda drawn: drawn.name == "crash_on_change"):
+            for action, arguments in sorted(rounds.draw(), key=lambda drawn: "trigger" in drawn.arguments):
                 self._express(action, arguments)
         return self._steps
 
@@ -102,11 +102,11 @@ class _Storm:
         match action:
             case "repair":
                 self._steps += _REPAIR
-            case "crash":
-                self._crash(rng.choice([server, server, LEADER, list(self._names)]), restarts="down_s" in arguments)
-            case "crash_on_change":
+            case "crash" if "trigger" in arguments:
                 self._wait(*_MOMENTS)
                 self._crash(self._server(), restarts="down_s" in arguments)
+            case "crash":
+                self._crash(rng.choice([server, server, LEADER, list(self._names)]), restarts="down_s" in arguments)
             case "pause":
                 self._add(pause=server)
             case "inject":

@@ -2,9 +2,9 @@
 
 - `agent_run.py`: executes a plan, from the first start to the verdict
 - `planning.py`: generates and validates plans
+- `themes.py`: the procedures that a storm starts with
 - `cluster_setup.py`: the settings and lasting conditions of a run
 - `storm_faults.py`: the faults, including those of the catalog
-- `milestones.py`: the brief states that a run counts, and that a fault can wait for
 - `strangers.py`: other people's servers, at the addresses that the cluster has vacated
 - `procedures.py`: the operator's procedures, and ordinary mistakes in them
 - `drills.py`: what a healthy cluster must get through without losing its quorum

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from random import Random
 from typing import Final
 
@@ -14,22 +16,23 @@ from raftsim.agent_sim.client_context import ClientContext
 from raftsim.agent_sim.host import SIGKILL
 from raftsim.agent_sim.traced_events import TracedEvents
 from raftsim.agent_sim.world import AgentWorld
-from raftsim.bughunt.agent_swarm import availability, excuses, milestones, repair, strangers
+from raftsim.bughunt.agent_swarm import availability, excuses, repair, strangers
 from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, Operator
 from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.drills import run_drill
-from raftsim.bughunt.agent_swarm.milestones import MILESTONES
 from raftsim.bughunt.agent_swarm.oracle import oracle
 from raftsim.bughunt.agent_swarm.planning import OPERATIONS, STORM_S, USER, generate, validate
 from raftsim.bughunt.agent_swarm.procedures import bootstrap, start_servers
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS, NOW, TARGET
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
+from raftsim.bughunt.swarm.milestone_watch import MilestoneWatch
 from raftsim.bughunt.swarm.swarm_run import Recording, RunResult, Verdict
 from raftsim.check.server_errors import NoException
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.raft.roles import LEADER
 from raftsim.sim.server_config import Observer
+from raftsim.storm.milestones import COUNTED, MILESTONES
 from raftsim.storm.raft_rules.checked_raft import RaftRules
 from raftsim.trace.events import CRASH, HALT, REQUEST, ROLE, START, Event
 from raftsim.trace.file import Header
@@ -39,7 +42,7 @@ __all__ = ["FACTS", "STORM_S", "AgentRun", "execute", "generate", "record", "tra
 _FINISHED: Final = {name: f"{name} finished in the storm" for name in OPERATIONS}
 FACTS: Final = (
     *_FINISHED.values(),
-    *(milestone.fact for milestone in MILESTONES.values()),
+    *COUNTED.values(),
     strangers.MOVED_IN,
     *availability.FACTS,
     *repair.FACTS,
@@ -87,8 +90,9 @@ class AgentRun:
         self.setup = setup = Setup(**plan.setup)
         self._started: set[str] = set()  # These servers have had time to install their signal handlers.
         self._armed: list[tuple[Step, list[str]]] = []  # faults that wait for an event on one of their servers
-        self._aimed: list[Step] = []  # faults that wait for a milestone on any server
         self._events = self._requests = 0
+        self._reached: Counter[str] = Counter()
+        self._milestones = MilestoneWatch(self._reached)
         names = [f"n{number + 1}" for number in range(setup.servers)]
         self._rules = RaftRules(setup.slot_s)
         self.world = AgentWorld(
@@ -126,7 +130,7 @@ class AgentRun:
         return self._result("pass", "", "")
 
     def _result(self, verdict: Verdict, check: str, text: str) -> RunResult:
-        counts = self.deployment.facts + self.oracle.facts
+        counts = self.deployment.facts + self.oracle.facts + self._reached
         counts[excuses.CHECK_OFF] = sum(counts[excuse] for excuse in excuses.EXCUSES)
         facts = dict(sorted((+counts).items()))
         world = self.world
@@ -139,8 +143,7 @@ class AgentRun:
     def _observe(self, event: Event) -> None:
         self._events += 1
         self.oracle.observe(event)
-        if event.kind in milestones.KINDS:
-            self._count_milestones(event)
+        self._milestones.observe(event)
         if self._armed:
             self._trigger(event)
         if event.kind == REQUEST:
@@ -210,26 +213,22 @@ class AgentRun:
         if trigger == NOW:
             self._fire(step)
         elif trigger in MILESTONES:
-            self._aimed.append(step)
+            self._milestones.wait_for(trigger, partial(self._release, step))
         else:
             self._armed.append((step, self._select(step)))
 
-    def _select(self, step: Step) -> list[str]:
-        self.deployment.last_faulted = self.deployment.select(step.arguments["servers"], self.plan.random_for(step))
-        return self.deployment.last_faulted
+    def _select(self, step: Step, subject: str = "") -> list[str]:
+        deployment = self.deployment
+        deployment.last_faulted = deployment.select(step.arguments["servers"], self.plan.random_for(step), subject)
+        return deployment.last_faulted
 
-    def _fire(self, step: Step) -> None:
-        self._inject((step, self._select(step)))
+    def _fire(self, step: Step, subject: str = "") -> None:
+        self._inject((step, self._select(step, subject)))
 
-    def _count_milestones(self, event: Event) -> None:
-        """Each occurrence fires at most one fault, once the server has finished its turn."""
-        run = self.oracle.truth.running.get(event.node)
-        for name in milestones.reached(event.kind, *run.views[-2:]) if run else ():
-            self.deployment.facts[MILESTONES[name].fact] += 1
-            step = next((step for step in self._aimed if step.arguments["trigger"] == name), None)
-            if step is not None and event.time < self.plan.storm_s:
-                self._aimed.remove(step)
-                self.world.timeline.at(event.time, self._fire, step)
+    def _release(self, step: Step, subject: str) -> None:
+        at_s = self.world.now + step.arguments.get("delay_s", 0)
+        if at_s < self.plan.storm_s:
+            self.world.timeline.at(at_s, partial(self._fire, step), subject)
 
     def _trigger(self, event: Event) -> None:
         for armed in list(self._armed):

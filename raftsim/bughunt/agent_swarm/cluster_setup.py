@@ -28,12 +28,12 @@ SERF_PORT: Final = 4648
 SOMETIMES: Final = (False, False, True)
 _SLOW_SYNC_S: Final = 0.05
 _BOOTSTRAP_S: Final = 2.5
-_TUNED_SHARE: Final = 0.6
+_TUNED_SHARE: Final = 0.5
 _IMPAIRED_SHARE: Final = 0.35
 
 _LAYOUT: Final[Choices] = {
     "servers": (1, 2, *[3] * 14, 4, 4, 5, 5),
-    "bootstrap": (RETRY_JOIN, RETRY_JOIN, SERF, SEED, DNS, BY_HAND, LISTED, LOCAL),
+    "bootstrap": (RETRY_JOIN, SERF, SEED, DNS, BY_HAND, LISTED, LOCAL),
     "raft_protocol": (2, 3),
     "hostnames": SOMETIMES,
     "cluster_id": SOMETIMES,
@@ -168,14 +168,15 @@ class Setup:
         return config
 
 
-def draw_setup(rng: Random) -> dict[str, Any]:
-    """Return the values that differ from the defaults."""
+def draw_setup(rng: Random, fixed: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values that differ from the defaults. The `fixed` ones aren't drawn."""
     values = draw(_LAYOUT, rng)
     if rng.random() < _TUNED_SHARE:
         values |= draw(_TUNING, rng)
     if rng.random() < _IMPAIRED_SHARE:
         values |= draw(_CONDITIONS, rng)
         values["hostnames"] |= values["lookup_s"] > Setup.lookup_s  # Slow DNS has no effect otherwise.
+    values |= fixed
     values["final_bootstrap"] = not values.get("short_waits")  # A short retry interval would hide a needless wait.
     values["fast_first_election"] = rng.choice((False, True))
     defaults = Setup()

@@ -16,9 +16,13 @@ from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, can_elect, has_da
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.network.addresses import RPC_PORT
 from raftsim.network.link_faults import LinkFaults
+from raftsim.storm.milestones import SUBJECT
 
 ONE: Final = ("leader", "follower", "any")
-GROUPS: Final = (*ONE, *ONE, "changing", "changing", "same", "minority", "majority", "founders", "added", "all")
+GROUPS: Final = (
+    *(*ONE, *ONE, "changing", "changing", "same", SUBJECT),
+    *("minority", "majority", "founders", "added", "all"),
+)
 _SERVICE_NAME: Final = "servers.test"
 _BALANCER_IP: Final = "10.3.0.1"
 _RETRY_JOIN: Final = "server.server_join.retry_join"
@@ -93,14 +97,15 @@ class Deployment:
         agent = self.world.servers[name].agent
         return "" if agent is None else agent.id
 
-    def select(self, group: str, rng: Random) -> list[str]:
-        """Return the servers in one of the GROUPS."""
+    def select(self, group: str, rng: Random, subject: str = "") -> list[str]:
+        """Return the servers in one of the GROUPS. `subject` is the server that has reached a milestone."""
         shuffled = rng.sample(self.members, len(self.members))
         leader = self.world.leader()
         groups = {
             "leader": [leader] if leader in shuffled else shuffled[:1],
             "follower": [name for name in shuffled if name != leader][:1],
             "any": shuffled[:1],
+            SUBJECT: [subject] if subject in shuffled else shuffled[:1],
             "changing": self.changing or shuffled[:1],
             "same": self.last_faulted or shuffled[:1],
             "minority": shuffled[: (len(shuffled) - 1) // 2],

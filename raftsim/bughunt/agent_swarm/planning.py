@@ -11,10 +11,12 @@ from raftsim.bughunt.agent_swarm.drills import DRILLS
 from raftsim.bughunt.agent_swarm.oracle.users import draw_users, validate_user
 from raftsim.bughunt.agent_swarm.procedures import MISTAKES, PROCEDURES
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS, NOW
+from raftsim.bughunt.agent_swarm.themes import THEMES, Theme, in_turn
 from raftsim.bughunt.plans.actions import Actions
 from raftsim.bughunt.plans.arguments import Choices, check_settings, draw, require_known
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.storm.fault_menu import DRAWN_FAULTS, fault_arguments
+from raftsim.storm.milestones import CHANGE, MILESTONES, NARROWING, SUBJECT
 
 STORM_S: Final = 20.0
 USER: Final = "user"
@@ -24,6 +26,7 @@ _INJECT: Final = "inject"
 _ACTIONS: Final = Actions[Any](OPERATIONS, FAULTS)
 # The times between procedures. Autopilot promotes a server within the longest.
 _GAPS_S: Final = (0.5, 1.0, 2.0, 2.0, 3.0, 3.0, 5.0, 14.0)
+_THEME_GAPS_S: Final = (2.0, 3.0, 4.0)
 # The mistake that each of these actions makes possible
 _FOLLOW_UPS: Final = {
     **dict.fromkeys(("wipe", "rebuild", "recover"), "start_old_disk"),
@@ -41,11 +44,18 @@ _DISASTER_SHARE: Final = 0.7  # of the runs, whose menus may then include the _D
 _AIMED_SHARE: Final = 0.75  # of the runs. Aiming makes other states rarer.
 # The faults that hold up a configuration entry, and the values that replace their usual ones
 _STALLS: Final = ("stall_disk", "stall_disk", "stall_disk", "pause")
-_AIM: Final[Choices] = {
+_STALL_AIM: Final[Choices] = {
     "servers": ("leader", "leader", "follower", "majority", "majority"),
     "for_s": (0.4, 1.0, 2.0, 4.0, 8.0, 8.0),  # The longest outlasts the requests that wait for a leader.
-    "trigger": ("change", "narrowing", "narrowing", "narrowing"),
+    "trigger": (CHANGE, NARROWING, NARROWING, NARROWING),
 }
+# The same for the faults that interrupt a server at any milestone
+_INTERRUPTIONS: Final = ("crash", "crash", "power_off", "stop", "pause", "cut")
+_INTERRUPTION_AIM: Final[Choices] = {
+    "servers": (SUBJECT, SUBJECT, SUBJECT, "leader", "leader", "all"),
+    "for_s": (0.01, 0.4, 1.0, 2.0, 2.0),
+}
+_RANDOM_MILESTONES: Final = 3  # besides the theme's
 _DRILL_WEIGHTS: Final = {"degraded": 14, "outage": 8, "remove": 5}  # The other drills have a weight of 1.
 
 _Drawn = tuple[float, str, dict[str, Any]]
@@ -57,12 +67,15 @@ class _MenuEntry(NamedTuple):
 
 
 def generate(seed: int, storm_s: float = STORM_S) -> RunPlan:
-    setup = draw_setup(Random(f"{seed}/setup"))
+    theme = in_turn(THEMES, seed)
+    setup = draw_setup(Random(f"{seed}/setup"), {**theme.setup, "bootstrap": in_turn(CHOICES["bootstrap"], seed)})
     setup["drill"] = _draw_drill(Random(f"{seed}/drill"))
     users = [(0.0, USER, description) for description in draw_users(Random(f"{seed}/users"))]
     calm_s = min(Setup(**setup).calm_s, storm_s / 2)
-    storm = [*_draw_storm(Random(f"{seed}/storm"), storm_s - calm_s, Setup(**setup))]
-    storm += _draw_aims(Random(f"{seed}/aims"), storm)
+    storm = [*_draw_storm(seed, storm_s - calm_s, Setup(**setup), theme)]
+    aims = Random(f"{seed}/aims")
+    if aims.random() < _AIMED_SHARE:
+        storm += [*_draw_stalls(aims, storm), *_draw_interruptions(aims, storm, Setup(**setup), theme)]
     drawn = [*users, *((calm_s + at_s, name, arguments) for at_s, name, arguments in storm)]
     steps = [Step(number, round(at_s, 4), name, arguments) for number, (at_s, name, arguments) in enumerate(drawn, 1)]
     steps.sort(key=lambda step: step.at_s)
@@ -74,32 +87,37 @@ def _draw_drill(rng: Random) -> dict[str, Any]:
     return {"action": name, **draw(DRILLS[name].parameters, rng)}
 
 
-def _draw_storm(rng: Random, storm_s: float, setup: Setup) -> Iterator[_Drawn]:
+def _draw_storm(seed: int, storm_s: float, setup: Setup, theme: Theme) -> Iterator[_Drawn]:
     """Use only some of the actions in each run, so that they repeat and combine (Groce et al., "Swarm Testing")."""
+    rng = Random(f"{seed}/storm")
     excluded = {*_FOLLOW_UPS.values(), *(() if rng.random() < _DISASTER_SHARE else _DISASTERS)}
     operations = rng.sample([name for name in OPERATIONS if name not in excluded], rng.randint(2, 7))
     operations.append(rng.choice(_VOTER_CHANGES))
-    faults = _draw_menu(rng, setup, excluded)
+    faults = _draw_menu(rng, seed, setup, excluded)
     most_faults = rng.choice((1, 2, 4, 6))
     losses_end_s = storm_s * rng.choice(_LOSS_PERIODS)
 
-    def step(time_s: float, action: str, fault: str = "") -> Iterator[_Drawn]:
+    def step(time_s: float, action: str, fault: str = "", **fixed: Any) -> Iterator[_Drawn]:
         if action in _LOSSES and time_s > losses_end_s:
             return
         if action in _FOLLOW_UPS and _FOLLOW_UPS[action] not in operations:
             operations.append(_FOLLOW_UPS[action])
-        arguments = draw(_ACTIONS[action].parameters, rng)
+        arguments = draw(_ACTIONS[action].parameters, rng) | fixed
         if fault:
             arguments |= _draw_injection(rng, fault)
         yield time_s, action, arguments
 
     at_s = 0.0
-    operation = rng.choice(operations) if setup.calm_start else ""  # Otherwise, the bootstrap is the first procedure.
+    regrows = False
+    opening = [*theme.procedures.items()]
+    if not setup.calm_start:
+        opening.insert(0, ("", {}))  # The bootstrap is the first procedure.
     while at_s < storm_s:
+        gap_s = rng.choice(_THEME_GAPS_S if opening else _GAPS_S)
+        operation, fixed = opening.pop(0) if opening else ("grow" if regrows else rng.choice(operations), {})
         if operation:
-            yield from step(at_s, operation)
+            yield from step(at_s, operation, **fixed)
         regrows = operation in _SHRINKING and at_s <= losses_end_s and rng.random() < _REGROW_SHARE
-        gap_s = rng.choice(_GAPS_S)
         for _ in range(rng.randint(0, most_faults)):
             entry = rng.choice(faults)
             # The phases of a procedure last from a millisecond to many seconds.
@@ -108,25 +126,34 @@ def _draw_storm(rng: Random, storm_s: float, setup: Setup) -> Iterator[_Drawn]:
             if rng.random() < _RESTART_SHARE:
                 yield at_s + offset_s + rng.uniform(0, 0.5), "crash", {"servers": "same", "for_s": 0.01, "trigger": NOW}
         at_s += gap_s
-        operation = "grow" if regrows else rng.choice(operations)
 
 
-def _draw_aims(rng: Random, storm: Sequence[_Drawn]) -> list[_Drawn]:
+def _draw_stalls(rng: Random, storm: Sequence[_Drawn]) -> list[_Drawn]:
     """Return stalls that wait for a configuration entry. Each starts to wait when a procedure starts."""
-    if rng.random() >= _AIMED_SHARE:
-        return []
     starts_s = [at_s for at_s, action, _ in storm if action in OPERATIONS]
-    chosen_s = rng.sample(starts_s, min(len(starts_s), rng.randint(2, 4)))
-    return [(at_s, rng.choice(_STALLS), draw(_AIM, rng)) for at_s in chosen_s]
+    chosen_s = rng.sample(starts_s, min(len(starts_s), rng.randint(1, 3)))
+    return [(at_s, rng.choice(_STALLS), draw(_STALL_AIM, rng)) for at_s in chosen_s]
 
 
-def _draw_menu(rng: Random, setup: Setup, excluded: Collection[str]) -> list[_MenuEntry]:
-    """Choose a run's faults. Each fault in the catalog is as likely as any other action."""
-    entries = [_MenuEntry(name) for name in FAULTS if name != _INJECT and name not in excluded]
+def _draw_interruptions(rng: Random, storm: Sequence[_Drawn], setup: Setup, theme: Theme) -> Iterator[_Drawn]:
+    """Yield faults that wait for milestones, from the first procedure on."""
+    start_s = next((at_s for at_s, action, _ in storm if action in OPERATIONS), 0.0)
+    for milestone in (*theme.milestones, *theme.milestones, *rng.sample(MILESTONES, _RANDOM_MILESTONES)):
+        action = rng.choice(_INTERRUPTIONS)
+        delay_s = rng.choice((0.0, round(rng.uniform(0, setup.delay_s + 2 * setup.sync_s), 4)))
+        aim = {**draw(_INTERRUPTION_AIM, rng), "trigger": milestone, "delay_s": delay_s}
+        yield start_s, action, draw(FAULTS[action].parameters, rng) | aim
+
+
+def _draw_menu(rng: Random, seed: int, setup: Setup, excluded: Collection[str]) -> list[_MenuEntry]:
+    """Choose a run's faults. Each fault in the catalog is as likely as any other action, and takes its turn."""
+    entries = [_MenuEntry(name) for name in FAULTS if name != _INJECT]
     entries += [_MenuEntry(_INJECT, name) for name in DRAWN_FAULTS]
+    due = [in_turn(entries, 2 * seed), in_turn(entries, 2 * seed + 1)]
+    entries = [entry for entry in entries if entry.action not in excluded]
     if not (setup.hostnames or setup.bootstrap == DNS):
         entries.remove(_MenuEntry("break_dns"))
-    menu = rng.sample(entries, rng.randint(1, 6))
+    menu = [entry for entry in due if entry in entries] + rng.sample(entries, rng.randint(1, 4))
     if rng.random() < 0.2 and "wipe" not in excluded:
         menu.append(_MenuEntry("wipe"))  # No other fault takes a server back through its first start.
     if rng.random() < 0.25:

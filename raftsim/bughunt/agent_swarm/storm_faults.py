@@ -17,10 +17,10 @@ from typing import Any, Final
 from raftsim.base import system
 from raftsim.bughunt.agent_swarm.deployment import GROUPS, ONE, Deployment
 from raftsim.bughunt.agent_swarm.file_trap import ERRORS, OTHER_FILES, POWER, FileTrap
-from raftsim.bughunt.agent_swarm.milestones import MILESTONES
 from raftsim.bughunt.plans.actions import Actions
-from raftsim.bughunt.plans.arguments import Choices, Nested, Variants
+from raftsim.bughunt.plans.arguments import Nested, Parameters, Variants
 from raftsim.bughunt.swarm.fault_parameters import FAULT_PARAMETERS
+from raftsim.bughunt.swarm.milestone_watch import DELAY
 from raftsim.faults.fault import Fault
 from raftsim.faults.kinds import clocks, disks, links, processes
 from raftsim.faults.kinds.slow_apply import SlowApply
@@ -28,17 +28,19 @@ from raftsim.faults.partition_shapes import Link, links_around
 from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.storage.layout import SNAPSHOTS, WAL
 from raftsim.storm.fault_menu import build_fault
+from raftsim.storm.milestones import MILESTONES
 from raftsim.trace import events
 
 NOW: Final = "now"
 _TRIGGERS: Final = (events.WRITE, events.WRITE, events.COMMIT, events.READ, events.ROLE, events.CONFIG, events.START)
 # The parameters that every fault has
-TARGET: Final[Choices] = {
+TARGET: Final[Parameters] = {
     "servers": GROUPS,
     "for_s": (0.01, 0.1, 0.4, 1.0, 1.0, 2.0, 2.0, 4.0, 8.0, 20.0),
-    "trigger": (*[NOW] * 11, *_TRIGGERS, *MILESTONES),
+    "trigger": (*[NOW] * 132, *_TRIGGERS * 12, *MILESTONES),
+    **DELAY,
 }
-FAULTS: Final[Actions[Iterator[None]]] = Actions(shared=TARGET)
+FAULTS: Final[Actions[Iterator[None]]] = Actions(shared=TARGET, optional=DELAY)
 
 _PEERS: Final = ("servers", "servers", "clients", "all")
 _DIRECTIONS: Final = ("both", "both", "in", "out")

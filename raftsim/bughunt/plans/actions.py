@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from inspect import signature
 from typing import Any, Generic, TypeVar
@@ -27,11 +27,17 @@ class Action(Generic[_Result]):
 
 
 class Actions(dict[str, Action[_Result]]):
-    """A group of actions by name, in the order of their declarations. Each also has the `shared` parameters."""
+    """A group of actions by name, in the order of their declarations.
 
-    def __init__(self, *groups: Mapping[str, Action[_Result]], shared: Parameters | None = None) -> None:
+    Each also has the `shared` parameters, of which a step may omit the `optional` ones.
+    """
+
+    def __init__(
+        self, *groups: Mapping[str, Action[_Result]], shared: Parameters | None = None, optional: Iterable[str] = ()
+    ) -> None:
         super().__init__(item for group in groups for item in group.items())
         self._shared = shared or {}
+        self._optional = frozenset(optional)
 
     def add(self, **parameters: Values) -> Callable[[_Function], _Function]:
         """Return a decorator that adds a function under its own name."""
@@ -39,7 +45,7 @@ class Actions(dict[str, Action[_Result]]):
         def decorate(function: _Function) -> _Function:
             declared = signature(function).parameters.values()
             optional = frozenset(parameter.name for parameter in declared if parameter.default is not parameter.empty)
-            self[function.__name__] = Action(function, {**self._shared, **parameters}, optional)
+            self[function.__name__] = Action(function, {**self._shared, **parameters}, optional | self._optional)
             return function
 
         return decorate

@@ -3,6 +3,9 @@
 - `swarm_run.py`: executes a plan, and returns its verdict
 - `plan_validation.py`: checks a plan, using `fault_parameters.py` for the catalog's faults
 - `plan_generator.py`: generates a seed's plan, using `raftsim.storm`
+- `lulls.py`: interrupts a storm's random faults, so that the cluster stays worth testing
+- `aimed_steps.py`: draws the steps that wait for a milestone
+- `milestone_watch.py`: recognizes milestones and counts the rare states, in both tiers
 - `storm.py`: declares and runs the actions of the storm
 - `closing_phases.py`: declares and runs the actions that follow it, and repairs the cluster
 - `lock_clients.py`, `backups.py`, and `autopilot_checks.py`: locks, restores, and autopilot, with their checks
@@ -19,6 +22,7 @@
 
 A third of the seeds use the default protocol settings. The additional faults appear in about these shares of the runs:
 
+- 70%: faults and requests that wait for milestones
 - Up to half: a failover on a network whose one-way delay is up to a quarter of the election timeout
 - Up to a third each: locks, autopilot, and a follower that fetches 80 to 600 kB over a slow link
 - A quarter each: restores, and leases with frequent membership changes and disk losses

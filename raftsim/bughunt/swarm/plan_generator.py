@@ -7,7 +7,9 @@ from typing import Any, Final
 
 from raftsim.base.tiers import PROTOCOL
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
+from raftsim.bughunt.swarm.aimed_steps import draw_aimed_steps
 from raftsim.bughunt.swarm.closing_phases import CHANGE_FAULTS
+from raftsim.bughunt.swarm.lulls import Lulls
 from raftsim.raft.roles import LEADER
 from raftsim.storm.fault_mix import FaultMix
 from raftsim.storm.rounds import GAPS_S, Rounds
@@ -17,6 +19,11 @@ DEATHS: Final = (0, 1, 1, 2)  # how many servers crash permanently in a run with
 SLOW_FAILOVER_SHARE: Final = 0.5
 STALE_DATA_SHARE: Final = 0.2
 DIVERGENCE_SHARE: Final = 0.5
+# The numbers of voters that a run with membership changes returns to. Most faults do little to a cluster of one or two.
+REGROWN_VOTERS: Final = (0, 3, 3, 4, 5)
+REGROW_GAP_S: Final = 0.5
+TOGGLE_SHARE: Final = 0.1  # of the times that a run could regrow
+REGROW_PERIOD: Final = 0.9  # as a share of the storm, so that the repair still meets clusters of every shape
 
 
 def generate(seed: int, storm_s: float) -> RunPlan:
@@ -25,11 +32,15 @@ def generate(seed: int, storm_s: float) -> RunPlan:
     generator = _Generator(seed)
     generator.add_storm(storm_s)
     generator.add_closing_steps(storm_s)
-    return RunPlan(PROTOCOL, seed, storm_s, generator.setup.changes(), tuple(generator.steps))
+    generator.add_regrowth(storm_s)
+    generator.add_aimed_steps(storm_s)
+    steps = sorted(generator.steps, key=lambda step: step.at_s)
+    return RunPlan(PROTOCOL, seed, storm_s, generator.setup.changes(), tuple(steps))
 
 
 class _Generator:
     def __init__(self, seed: int) -> None:
+        self._seed = seed
         self._mix = FaultMix.draw(seed)
         self.setup = generate_setup(seed, self._mix)
         self.steps: list[Step] = []
@@ -42,12 +53,13 @@ class _Generator:
         rng = self._rng
         deaths = rng.choice(DEATHS) if self._mix.change else 0
         death_times = sorted(rng.uniform(0, 0.6 * storm_s) for _ in range(deaths))
+        lulls = Lulls(self._seed)
         while (now := round(self._now + rng.choice(GAPS_S), 3)) < storm_s:
             self._now = now
             if death_times and now >= death_times[0]:
                 del death_times[0]
                 self._add("kill_permanently")
-            for action, arguments in self._rounds.draw():
+            for action, arguments in lulls.apply(now, self._rounds.draw(), len(self._rounds.names)):
                 self._add(action, **arguments)
 
     def add_closing_steps(self, storm_s: float) -> None:
@@ -77,6 +89,21 @@ class _Generator:
             self._add("reject_appends")
             if not self.setup.check_quorum:
                 self._add("lose_majority")
+
+    def add_regrowth(self, storm_s: float) -> None:
+        rng = Random(f"{self._seed}/regrowth")
+        voters = rng.choice(REGROWN_VOTERS) if self._mix.change else 0
+        for number in range(1, int(REGROW_PERIOD * storm_s / REGROW_GAP_S) if voters else 0):
+            self._now = number * REGROW_GAP_S
+            if rng.random() < TOGGLE_SHARE:
+                self._add("toggle_votes")
+            else:
+                self._add("regrow", voters=voters)
+
+    def add_aimed_steps(self, storm_s: float) -> None:
+        for at_s, action, arguments in draw_aimed_steps(self._seed, self._mix, self.setup, self._rounds.names, storm_s):
+            self._now = at_s
+            self._add(action, **arguments)
 
     def _chance(self, probability: float) -> bool:
         return self._rng.random() < probability

@@ -13,13 +13,18 @@ from raftsim.bughunt.swarm.closing_phases import AFTER_FULL_RECOVERY, CHANGE_FAU
 from raftsim.bughunt.swarm.storm import STORM_ACTIONS
 from raftsim.sim.disk import FORMS, RECORDS
 from raftsim.storm.fault_menu import DRAWN_FAULTS
+from raftsim.storm.milestones import SUBJECT
 from raftsim.storm.run_setup import DELAYS, MAX_SERVERS, Setup
 
 ACTIONS: Final = Actions(STORM_ACTIONS, CLOSING_ACTIONS)
 
 _LARGEST: Final = 1 << 30
 # After these actions, a minority of the initial servers might be needed for a quorum.
-_NEED_ALL_SERVERS: Final = ("change", "remove", "kill_permanently", "lose_disks", *CHANGE_FAULTS, *AFTER_FULL_RECOVERY)
+_NEED_ALL_SERVERS: Final = (
+    *("change", "toggle_votes", "regrow", "remove", "kill_permanently", "lose_disks"),
+    *CHANGE_FAULTS,
+    *AFTER_FULL_RECOVERY,
+)
 _SETUP: Final[Parameters] = {
     **{key: FLAG for key, default in vars(Setup()).items() if isinstance(default, bool)},
     "servers": integers(1, MAX_SERVERS),
@@ -64,6 +69,7 @@ def validate(plan: RunPlan) -> None:
     for step in plan.steps:
         try:
             ACTIONS.check(step.action, step.arguments)
+            _check_aim(step.arguments)
             if step.action == "inject":
                 _check_fault(step.arguments["fault"], setup)
             if step.action in CLOSING_ACTIONS:
@@ -80,6 +86,11 @@ def _checked_setup(values: Mapping[str, Any]) -> Setup:
     if setup.autopilot and not setup.protected:
         raise ValueError("autopilot requires stickiness, and either pre_vote or check_quorum")
     return setup
+
+
+def _check_aim(arguments: Mapping[str, Any]) -> None:
+    if "trigger" not in arguments and ("delay_s" in arguments or SUBJECT in arguments.values()):
+        raise ValueError(f"'delay_s' and the server {SUBJECT!r} require a 'trigger'")
 
 
 def _check_fault(name: str, setup: Setup) -> None:

@@ -8,8 +8,8 @@ from random import Random
 from typing import Any, Final
 
 from raftsim.bughunt.plans.actions import Actions
-from raftsim.bughunt.plans.arguments import FLAG, SECONDS, Accepted, Variants, integers, numbers
-from raftsim.bughunt.plans.run_plan import RunPlan
+from raftsim.bughunt.plans.arguments import FLAG, SECONDS, Accepted, Parameters, Variants, integers, numbers
+from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.bughunt.swarm.backups import Backups
 from raftsim.bughunt.swarm.change_faults import remove_peer
 from raftsim.bughunt.swarm.client_requests import read, write
@@ -17,6 +17,7 @@ from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, TORN, Coverage
 from raftsim.bughunt.swarm.fault_parameters import FAULT_PARAMETERS
 from raftsim.bughunt.swarm.lock_clients import LockClients
 from raftsim.bughunt.swarm.losses import Losses
+from raftsim.bughunt.swarm.milestone_watch import DELAY, MilestoneWatch
 from raftsim.faults.kinds.clocks import SkewClock
 from raftsim.faults.kinds.links import ClogLinks, Cut, CutLinks, Isolate
 from raftsim.faults.kinds.processes import Crash, Outage, Pause
@@ -28,10 +29,11 @@ from raftsim.server.requests import ChangeMembership, TransferLeadership
 from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import leading, members, settled
 from raftsim.storm.fault_menu import RefuseConnections, build_fault, repair_drawn_faults
+from raftsim.storm.milestones import CHANGE, MILESTONES, SUBJECT
 from raftsim.storm.raft_rules.checked_raft import RaftRules
 from raftsim.storm.run_setup import MAX_SERVERS, Setup
-from raftsim.trace.events import CONFIG, Event
 
 # Size of a burst of requests to one server, which makes an isolated leader append entries that never commit.
 BURST: Final = 25
@@ -39,10 +41,13 @@ ISOLATED_READS: Final = 60
 ISOLATED_KEY: Final = "doubt"
 KILL_RETRY_S: Final = 0.1
 
-STORM_ACTIONS: Final[Actions[None]] = Actions()  # These run at their steps' times.
+_AIM: Final[Parameters] = {"trigger": MILESTONES, **DELAY}
+# These run at their steps' times, or after the first `trigger` from then on.
+STORM_ACTIONS: Final[Actions[None]] = Actions(shared=_AIM, optional=_AIM)
 
 _NAME: Final = tuple(f"n{index + 1}" for index in range(MAX_SERVERS))
 SERVER: Final = (LEADER, *_NAME)
+_TARGET: Final = (*SERVER, SUBJECT)
 _FOR_S: Final = numbers(0, 30)
 _CHANGES: Final = Accepted(
     f"a mapping from servers such as n2 to {VOTER}, {LEARNER}, or {REMOVE}",
@@ -65,6 +70,7 @@ class Storm:
     ) -> None:
         coverage = Coverage()
         self.seen = coverage.seen
+        self._milestones = MilestoneWatch(self.seen)
         self.setup = setup
         self.raft_rules = RaftRules(setup.slot_s)
         self.world = world = World(
@@ -77,7 +83,7 @@ class Storm:
             settings=setup.settings,
             node_settings=setup.node_settings,
             founded=setup.founded,
-            observers=[coverage.observe, *observers],
+            observers=[coverage.observe, self._milestones.observe, *observers],
             machine=machine or standard_machine,
             compared=machine is not None,
             raft_factory=self.raft_rules.raft_factory,
@@ -92,7 +98,6 @@ class Storm:
         self._is_over = False
         self._step_random: Callable[[], Random]  # creates the current step's generator
         self._crash_on_change: tuple[float, float | None] | None = None
-        world.listeners[CONFIG].append(self._on_config)
 
     def run(self, plan: RunPlan) -> None:
         """Run until the end of the plan's storm. Raises InvariantViolated."""
@@ -100,10 +105,10 @@ class Storm:
             if step.action not in STORM_ACTIONS:
                 continue
             self.world.advance(step.at_s, None)
-            servers = {key: self.resolve(step.arguments[key]) for key in ("server", "peer") if key in step.arguments}
-            if all(servers.values()):
-                self._step_random = partial(plan.random_for, step)
-                STORM_ACTIONS[step.action].run(self, **{**step.arguments, **servers})
+            if "trigger" in step.arguments:
+                self._milestones.wait_for(step.arguments["trigger"], partial(self._release, plan, step))
+            else:
+                self._perform(plan, step, SUBJECT)
         self.world.advance(plan.storm_s, None)
         self._is_over = True
 
@@ -131,7 +136,7 @@ class Storm:
         for name in world.alive:
             world.faults.repair(Pause, name)
 
-    @STORM_ACTIONS.add(server=SERVER, down_s=SECONDS)
+    @STORM_ACTIONS.add(server=_TARGET, down_s=SECONDS)
     def crash(self, server: str, down_s: float | None = None) -> None:
         if not self._may_change_state(server) or self.world.faults.try_inject(Crash(server)) is None:
             return
@@ -143,7 +148,9 @@ class Storm:
 
     @STORM_ACTIONS.add(after_s=SECONDS, down_s=SECONDS)
     def crash_on_change(self, after_s: float, down_s: float | None = None) -> None:
-        """Kill the next leader that appends a configuration, so that it can't roll the change back."""
+        """A `crash` on the next `change`, for plans from earlier releases. It replaces one that's still waiting."""
+        if self._crash_on_change is None:
+            self._milestones.wait_for(CHANGE, self._crash_leader)
         self._crash_on_change = (after_s, down_s)
 
     @STORM_ACTIONS.add()
@@ -173,27 +180,27 @@ class Storm:
                 if rng.random() < 0.5:
                     self._restart(name)
 
-    @STORM_ACTIONS.add(server=SERVER)
+    @STORM_ACTIONS.add(server=_TARGET)
     def pause(self, server: str) -> None:
         self.world.faults.try_inject(Pause(server))
 
-    @STORM_ACTIONS.add(server=SERVER, fault=Variants(FAULT_PARAMETERS))
+    @STORM_ACTIONS.add(server=_TARGET, fault=Variants(FAULT_PARAMETERS))
     def inject(self, server: str, fault: str, **parameters: Any) -> None:
         self.world.faults.try_inject(build_fault(fault, server, parameters))
 
-    @STORM_ACTIONS.add(server=SERVER, drift_share=numbers(0, 1))
+    @STORM_ACTIONS.add(server=_TARGET, drift_share=numbers(0, 1))
     def clock(self, server: str, drift_share: float) -> None:
         """Change a clock's rate, keeping the drift between any two clocks within the limit that leases assume."""
         self.world.faults.inject_untracked(SkewClock(server, 1.0 + drift_share * self.setup.clock_drift))
 
     # Links
 
-    @STORM_ACTIONS.add(server=SERVER, peer=SERVER)
+    @STORM_ACTIONS.add(server=_TARGET, peer=_TARGET)
     def isolate(self, server: str, peer: str = "") -> None:
         world = self.world
         world.faults.inject(CutLinks(frozenset(links_around([server, peer], world.names))) if peer else Isolate(server))
 
-    @STORM_ACTIONS.add(server=SERVER, after_s=SECONDS)
+    @STORM_ACTIONS.add(server=_TARGET, after_s=SECONDS)
     def isolate_and_read(self, server: str, after_s: float) -> None:
         """Isolate a server and send it many reads, while the others commit writes that it doesn't know about."""
         world, rng = self.world, self._step_random()
@@ -208,16 +215,16 @@ class Storm:
             if number % 4 == 0:
                 self._after(delay_s, partial(write_through, rng.choice(world.names)))
 
-    @STORM_ACTIONS.add(server=SERVER)
+    @STORM_ACTIONS.add(server=_TARGET)
     def refuse(self, server: str) -> None:
         self.world.faults.inject(RefuseConnections(server))
         self.isolate(server)  # Only healing a cut reopens the connections.
 
-    @STORM_ACTIONS.add(server=SERVER, peer=SERVER)
+    @STORM_ACTIONS.add(server=_TARGET, peer=_TARGET)
     def cut(self, server: str, peer: str) -> None:
         self.world.faults.inject(CutLinks(frozenset([(server, peer)])))
 
-    @STORM_ACTIONS.add(server=SERVER, peer=SERVER, for_s=_FOR_S)
+    @STORM_ACTIONS.add(server=_TARGET, peer=_TARGET, for_s=_FOR_S)
     def clog(self, server: str, peer: str, for_s: float) -> None:
         if server != peer:
             self.world.faults.inject_untracked(ClogLinks(frozenset([(server, peer)]), for_s, may_shorten=True))
@@ -229,54 +236,96 @@ class Storm:
         if name not in self.world.names:
             self.world.add(name)
 
-    @STORM_ACTIONS.add(server=SERVER, changes=_CHANGES)
+    @STORM_ACTIONS.add(server=_TARGET, changes=_CHANGES)
     def change(self, server: str, changes: Mapping[str, str]) -> None:
         infos = [(op, self.world.hosts[name].info) for name, op in changes.items() if name in self.world.names]
         if infos:
             self.world.submit(server, ChangeMembership(tuple((op, info.id, info.address) for op, info in infos)))
 
-    @STORM_ACTIONS.add(server=SERVER, peer=SERVER, retry_s=SECONDS)
+    @STORM_ACTIONS.add()
+    def toggle_votes(self) -> None:
+        """Promote or demote each of two random members in one change, which requires joint consensus."""
+        world, leader = self.world, self.world.leader()
+        if leader is None or len(names := members(world)) < 2:
+            return
+        config = leading(world).config
+        chosen = self._step_random().sample(names, 2)
+        self.change(leader, {name: LEARNER if config.is_voter(world.ids[name]) else VOTER for name in chosen})
+
+    @STORM_ACTIONS.add(voters=integers(1, MAX_SERVERS))
+    def regrow(self, voters: int) -> None:
+        """Work toward this many voters, by promoting the learners that have caught up or else adding other servers."""
+        world, leader = self.world, self.world.leader()
+        if leader is None or not settled(world):
+            return
+        raft = leading(world)
+        # A server that has lost its disk must regain its vote without help.
+        taken = {*raft.config.voters, *raft.config.returning}
+        others = {name: raft.progress.get(world.ids[name]) for name in world.alive if world.ids[name] not in taken}
+        ready = [name for name, progress in others.items() if progress and progress.match >= raft.commit]
+        outsiders = [name for name, progress in others.items() if progress is None]
+        chosen = (ready or outsiders)[: max(0, voters - len(taken))]
+        self.change(leader, dict.fromkeys(chosen, VOTER if ready else LEARNER))
+
+    @STORM_ACTIONS.add(server=_TARGET, peer=_TARGET, retry_s=SECONDS)
     def remove(self, server: str, peer: str, retry_s: float | None = None) -> None:
         remove_peer(self.world, server, peer)
         if retry_s is not None:
             self._after(retry_s, partial(remove_peer, self.world, server, peer))
 
-    @STORM_ACTIONS.add(server=SERVER, peer=SERVER)
+    @STORM_ACTIONS.add(server=_TARGET, peer=_TARGET)
     def transfer(self, server: str, peer: str = "") -> None:
         self.world.submit(server, TransferLeadership(id=self.world.ids.get(peer)))
 
     # Requests. A custom state machine has no locks, and the contents of its snapshots are unknown.
 
-    @STORM_ACTIONS.add(server=SERVER)
+    @STORM_ACTIONS.add(server=_TARGET)
     def burst(self, server: str) -> None:
         for number in range(BURST):
             self.world.submit(server, write(self.world, f"burst/{number}", f"{self.world.now}-{number}"))
 
-    @STORM_ACTIONS.add(server=SERVER, size=integers(0, 60_000))
+    @STORM_ACTIONS.add(server=_TARGET, size=integers(0, 60_000))
     def write(self, server: str, size: int) -> None:
         self.world.submit(server, write(self.world, "large", "x" * size))
 
-    @STORM_ACTIONS.add(server=SERVER, for_s=_FOR_S, release=FLAG)
+    @STORM_ACTIONS.add(server=_TARGET, for_s=_FOR_S, release=FLAG)
     def lock(self, server: str, for_s: float, release: bool) -> None:
         if self.world.samples is None:
             self.locks.hold(server, for_s, self._step_random(), releases=release)
 
-    @STORM_ACTIONS.add(server=SERVER)
+    @STORM_ACTIONS.add(server=_TARGET)
     def save(self, server: str) -> None:
         if self.world.samples is None:
             self.backups.save(server)
 
-    @STORM_ACTIONS.add(server=SERVER)
+    @STORM_ACTIONS.add(server=_TARGET)
     def restore(self, server: str) -> None:
         self.backups.restore(server, self._step_random())
 
     # Internals
 
-    def _on_config(self, event: Event) -> None:
-        if self._crash_on_change is not None and event.node == self.world.leader():
-            after_s, down_s = self._crash_on_change
-            self._crash_on_change = None
-            self._after(after_s, partial(self.crash, event.node, down_s))
+    def _release(self, plan: RunPlan, step: Step, subject: str) -> None:
+        self._after(step.arguments.get("delay_s", 0), partial(self._perform, plan, step, subject))
+
+    def _perform(self, plan: RunPlan, step: Step, subject: str) -> None:
+        arguments = {key: value for key, value in step.arguments.items() if key not in _AIM}
+        servers = {
+            key: self.resolve(subject if arguments[key] == SUBJECT else arguments[key])
+            for key in ("server", "peer")
+            if key in arguments
+        }
+        if all(servers.values()):
+            self._step_random = partial(plan.random_for, step)
+            STORM_ACTIONS[step.action].run(self, **{**arguments, **servers})
+
+    def _crash_leader(self, server: str) -> None:
+        assert self._crash_on_change is not None
+        if server != self.world.leader():
+            self._milestones.wait_for(CHANGE, self._crash_leader)
+            return
+        after_s, down_s = self._crash_on_change
+        self._crash_on_change = None
+        self._after(after_s, partial(self.crash, server, down_s))
 
     def _restart(self, name: str) -> None:
         if name in self.world.alive or name in self.losses.dead:

@@ -15,10 +15,9 @@ from typing import Any, Final, Literal
 
 from raftsim import __version__
 from raftsim.bughunt.plans.run_plan import RunPlan
-from raftsim.bughunt.swarm import client_requests, final_repair
+from raftsim.bughunt.swarm import client_requests, coverage, final_repair
 from raftsim.bughunt.swarm.backups import without_restored_values
 from raftsim.bughunt.swarm.closing_phases import ClosingPhases
-from raftsim.bughunt.swarm.coverage import FACTS
 from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.plan_generator import generate
 from raftsim.bughunt.swarm.plan_validation import validate
@@ -34,6 +33,7 @@ from raftsim.sim.workload import ITEM
 from raftsim.storm.autopilot_rules import AutopilotRules
 from raftsim.storm.fault_mix import FaultMix
 from raftsim.storm.leader_rules import LeaderRules
+from raftsim.storm.milestones import COUNTED
 from raftsim.storm.run_setup import Setup
 from raftsim.storm.storage_rules import StorageRules
 from raftsim.trace.event_json import plain
@@ -44,6 +44,7 @@ from raftsim.trace.file import Header, TraceWriter
 __all__ = ["FACTS", "STORM_S", "execute", "generate", "record", "trace_header", "validate"]
 __all__ += ["Ending", "RunResult", "play", "run"]
 
+FACTS: Final = (*coverage.FACTS, *COUNTED.values())
 STORM_S: Final = 60.0
 LINES: Final = 1024  # how many lines are added to the digest at a time
 # The event limit is 30 times the maximum seen in 100 runs. Exceeding it indicates a runaway message loop.
