@@ -9,6 +9,7 @@ Tier = Literal["protocol", "agent"]
 PROTOCOL: Final = "protocol"
 AGENT: Final = "agent"
 TIERS: Final[tuple[Tier, ...]] = (PROTOCOL, AGENT)
+AGENT_TIER_ONLY: Final = "agent startup, joining, and recovery"  # what a pass in the protocol tier says nothing about
 
 
 def tier_flag(tier: Tier | None) -> str:

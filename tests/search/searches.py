@@ -9,11 +9,11 @@ from random import Random
 
 from raftsim.bughunt.agent_swarm import agent_run
 from raftsim.bughunt.swarm import swarm_run
-from raftsim.bughunt.swarm.coverage import FACTS
 from raftsim.grader.simulating.run import Options, Run
 from raftsim.scenario.language.load import load
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS
+from raftsim.storm.milestones import RARE_STATES
 from tests.agent_sim.steps import random_run
 from tests.bughunt.agent_swarm.plans import passes
 from tests.check.test_whole import compare
@@ -50,6 +50,7 @@ def swarm(seed):
 def agent_swarm(seed):
     result = passes(agent_run.generate(seed))
     assert result == agent_run.execute(agent_run.generate(seed)), "the second run differs"
+    return result.facts
 
 
 def agent_faults(seed):
@@ -112,8 +113,8 @@ def grader_features(seed):
 
 
 SEARCHES = {
-    "swarm": Search(swarm, share=12, must_reach=[*FACTS, "pass"]),
-    "agent-swarm": Search(agent_swarm, share=8),
+    "swarm": Search(swarm, share=12, must_reach=[*swarm_run.FACTS, "pass"]),
+    "agent-swarm": Search(agent_swarm, share=8, must_reach=RARE_STATES.values()),
     "agent-faults": Search(agent_faults),
     "short-chaos": Search(partial(chaos, for_s=2), share=4),
     "long-chaos": Search(partial(chaos, for_s=30), share=2),

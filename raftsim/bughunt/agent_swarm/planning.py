@@ -26,7 +26,7 @@ _INJECT: Final = "inject"
 _ACTIONS: Final = Actions[Any](OPERATIONS, FAULTS)
 # The times between procedures. Autopilot promotes a server within the longest.
 _GAPS_S: Final = (0.5, 1.0, 2.0, 2.0, 3.0, 3.0, 5.0, 14.0)
-_THEME_GAPS_S: Final = (2.0, 3.0, 4.0)
+_THEME_GAPS_S: Final = (2.0, 3.0, 3.0, 6.0)
 # The mistake that each of these actions makes possible
 _FOLLOW_UPS: Final = {
     **dict.fromkeys(("wipe", "rebuild", "recover"), "start_old_disk"),
@@ -50,7 +50,7 @@ _STALL_AIM: Final[Choices] = {
     "trigger": (CHANGE, NARROWING, NARROWING, NARROWING),
 }
 # The same for the faults that interrupt a server at any milestone
-_INTERRUPTIONS: Final = ("crash", "crash", "power_off", "stop", "pause", "cut")
+_INTERRUPTIONS: Final = ("crash", "crash", "power_off", "stop", "pause", "cut", "cut")
 _INTERRUPTION_AIM: Final[Choices] = {
     "servers": (SUBJECT, SUBJECT, SUBJECT, "leader", "leader", "all"),
     "for_s": (0.01, 0.4, 1.0, 2.0, 2.0),
@@ -98,7 +98,7 @@ def _draw_storm(seed: int, storm_s: float, setup: Setup, theme: Theme) -> Iterat
     losses_end_s = storm_s * rng.choice(_LOSS_PERIODS)
 
     def step(time_s: float, action: str, fault: str = "", **fixed: Any) -> Iterator[_Drawn]:
-        if action in _LOSSES and time_s > losses_end_s:
+        if action in _LOSSES and time_s > losses_end_s and action not in theme.procedures:
             return
         if action in _FOLLOW_UPS and _FOLLOW_UPS[action] not in operations:
             operations.append(_FOLLOW_UPS[action])

@@ -46,5 +46,5 @@ THEMES: Final = (
     Theme({"recover_without_wiping": {}}, [milestones.CAMPAIGN]),
     Theme({"transfer": {}, "make_spare": {}}, [milestones.TRANSFER]),
     Theme({"replace_disk": {}, "start_old_disk": {}}, [milestones.LOST_DISK]),
-    Theme({"demote": {}, "remove_wrong_peer": {}}, [milestones.NARROWING]),
+    Theme({"demote": {}, "remove_wrong_peer": {}}, [milestones.CHANGE, milestones.NARROWING]),
 )

@@ -6,9 +6,10 @@ import json
 from typing import Final
 
 from raftsim.base.phrases import counted
+from raftsim.base.tiers import AGENT_TIER_ONLY, PROTOCOL
 from raftsim.bughunt.sweep import seed_result, sweep_output
 from raftsim.bughunt.sweep.seed_result import BLOCKED
-from raftsim.bughunt.sweep.subjects import EXCEPTION
+from raftsim.bughunt.sweep.subjects import EXCEPTION, Subject, Swarm
 from raftsim.bughunt.sweep.sweep_job import SweepJob
 from raftsim.bughunt.sweep.sweep_output import LABELS
 from raftsim.bughunt.sweep.tally import OTHERS
@@ -99,10 +100,17 @@ def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
         counts += f", {blocked:,} unavoidably blocked"
     lines = [result_line(label, f"{job.subject.name}: {counts}")]
     lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} s of virtual time in {wall_s:.1f} s")
+    if label == "PASS" and _has_agent_counterpart(job.subject):
+        lines.append(f"      Not run: {AGENT_TIER_ONLY}. Use -tier=agent for those.")
     if job.remaining_seeds:
         remaining = counted(job.remaining_seeds, "seed")
         lines.append(wrapped(f"      {remaining} remaining. To continue, rerun the command with -resume."))
     return lines
+
+
+def _has_agent_counterpart(subject: Subject) -> bool:
+    """A saved plan belongs to its tier, and the agent tier's swarm has no custom state machines."""
+    return isinstance(subject, Swarm) and subject.tier == PROTOCOL and subject.saved is None and not subject.machine
 
 
 def _blocked_lines(job: SweepJob) -> list[str]:

@@ -4,12 +4,12 @@ import pytest
 
 from raftsim.bughunt.agent_swarm import availability, excuses, strangers
 from raftsim.bughunt.agent_swarm.agent_run import AgentRun, execute
-from raftsim.bughunt.agent_swarm.milestones import MILESTONES
 from raftsim.bughunt.agent_swarm.oracle import results
 from raftsim.bughunt.agent_swarm.repair import CONVERGENCE
 from raftsim.bughunt.single_run.plan_runner import PlanRunner
 from raftsim.cli.main import main
-from raftsim.trace.events import PAUSE
+from raftsim.storm.milestones import RARE_STATES
+from raftsim.trace.events import PAUSE, ROLE
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
 
 pytestmark = pytest.mark.integration
@@ -26,7 +26,16 @@ def test_aimed_faults_cause_a_rollback_and_wait_for_it():
     rollbacks_s = [line.time for line in run.world.recorder.output if "rolling back" in line.text]
     assert result.verdict == "pass"
     assert [event.time for event in events if event.kind == PAUSE] == rollbacks_s
-    assert result.facts[MILESTONES["rollback"].fact] == 1
+    assert result.facts[RARE_STATES["rollback"]] == 1
+
+
+def test_aimed_fault_hits_the_server_that_reached_the_milestone():
+    events = []
+    steps = fault(2, "pause", "subject", 0.1, trigger="campaign", delay_s=0.25), (3, "transfer", {})
+    execute(plan_of(*steps, storm_s=4), [events.append])
+    campaign = [event for event in events if event.kind == ROLE and event.subject.role == "candidate"][-1]
+    pauses = [(event.time, event.node) for event in events if event.kind == PAUSE]
+    assert pauses == [(campaign.time + 0.25, campaign.node)]
 
 
 @pytest.mark.parametrize("kind", ["idle", "spare", "bootstrapping", "running"])
@@ -92,3 +101,5 @@ def test_summary_separates_expected_events_from_excuses(capsys, monkeypatch, tmp
     summary = capsys.readouterr().out
     assert "expected: exited for a faulty or outdated disk" in summary
     assert "check off: no intact majority" in summary
+    assert RARE_STATES["joint_election"] in summary
+    assert "Not run" not in summary

@@ -37,6 +37,14 @@ def test_plans_inject_every_fault_that_has_draws(plans):
     assert injected == {name for name, kind in SERVER_FAULTS.items() if kind.draws}
 
 
+@pytest.mark.parametrize("first", range(0, 280, 35))
+def test_consecutive_seeds_cover_the_main_procedures_and_bootstrap_styles(plans, first):
+    batch = plans[first : first + 16]
+    actions = {step.action for plan in batch for step in plan.steps}
+    assert actions >= {"recover", "rebuild", "replace", "replace_disk", "move", "remove"}
+    assert {Setup(**plan.setup).bootstrap for plan in batch} == set(CHOICES["bootstrap"])
+
+
 def test_a_third_of_the_plans_keep_the_default_timings_and_limits(plans):
     tuned = {"snapshot_threshold", "short_waits", "autopilot", "leave_on_terminate"}
     assert sum(tuned.isdisjoint(plan.setup) for plan in plans) > len(plans) / 3

@@ -10,6 +10,7 @@ from raftsim.bughunt.swarm.plan_validation import ACTIONS
 from raftsim.bughunt.swarm.swarm_run import execute, generate, validate
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
+from raftsim.storm.milestones import MILESTONES
 from raftsim.storm.run_setup import Setup
 
 SETUP_KEYS = {field.name for field in fields(Setup)}
@@ -23,7 +24,8 @@ def plans():
 def test_plans_are_valid_and_use_everything(plans):
     for plan in plans:
         validate(plan)
-    assert {step.action for plan in plans for step in plan.steps} == set(ACTIONS)
+    assert {step.action for plan in plans for step in plan.steps} == set(ACTIONS) - {"crash_on_change"}
+    assert {step.arguments.get("trigger") for plan in plans for step in plan.steps} == {None, *MILESTONES}
     assert {key for plan in plans for key in plan.setup} == SETUP_KEYS - {"keep_copies"}
 
 
@@ -51,4 +53,4 @@ def test_part_of_a_plan_causes_no_false_alarm(plans, count):
 
 def test_manual_lists_every_action_and_setting():
     page = (Path(__file__).parents[3] / "docs/reference/swarm-plans.md").read_text(encoding="utf-8")
-    assert [name for name in (*ACTIONS, *SETUP_KEYS) if f"`{name}`" not in page] == []
+    assert [name for name in (*ACTIONS, *SETUP_KEYS, *MILESTONES) if f"`{name}`" not in page] == []

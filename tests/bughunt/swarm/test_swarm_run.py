@@ -9,8 +9,7 @@ import pytest
 
 from raftsim.bughunt.swarm import final_repair
 from raftsim.bughunt.swarm import swarm_run as swarm
-from raftsim.bughunt.swarm.coverage import FACTS
-from raftsim.bughunt.swarm.swarm_run import RunResult, run
+from raftsim.bughunt.swarm.swarm_run import FACTS, RunResult, run
 from raftsim.machine.sessions import Sessions
 from tests import hashseeds
 from tests.bughunt.mutants.injection import force_stale_reads

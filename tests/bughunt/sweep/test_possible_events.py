@@ -6,6 +6,7 @@ from raftsim.bughunt.sweep.subjects import ScenarioSubject, Swarm
 from raftsim.bughunt.sweep.sweep_output import missed
 from raftsim.bughunt.sweep.tally import Tally
 from raftsim.scenario import Cluster
+from raftsim.storm.milestones import COUNTED
 
 
 def missed_by(text):
@@ -30,7 +31,7 @@ def test_background_faults_and_settings_are_causes():
 
 
 def test_swarm_can_cause_every_event():
-    assert missed(Swarm(), Tally()) == list(coverage.FACTS)
+    assert missed(Swarm(), Tally()) == [*coverage.FACTS, *COUNTED.values()]
 
 
 def test_causes_are_steps():

@@ -58,6 +58,7 @@ def test_single_swarm_seed_prints_its_random_choices(capsys: Capture) -> None:
     assert json.loads(drawn.removeprefix("Random choices: "))["weather"]
     assert "Digest: " in out
     assert out.rindex("never seen") < out.index("PASS")
+    assert "-tier=agent" in out.splitlines()[-1]
 
 
 def test_single_number_selects_one_seed(capsys: Capture) -> None:
