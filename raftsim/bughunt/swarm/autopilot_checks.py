@@ -98,8 +98,10 @@ class AutopilotChecks:
             self._check_change(event, job.request, earlier[-1])
 
     def _check_change(self, event: Event, request: ChangeMembership, before: Config) -> None:
+        if request.rule != DEAD:
+            return
         _, id, _ = request.changes[0]
-        if request.rule == DEAD and (problem := self._removal_problem(event.node, id, before)):
+        if problem := self._removal_problem(event.node, id, before):
             message = f"autopilot tried to remove {self._world.name_of(id)}, {problem}"
             self._world.violations.append(Violation(QUORUM_MARGIN, event.time, event.node, message))
 

@@ -19,9 +19,12 @@ from raftsim.bughunt.sweep.seed_result import FAILED, PASS
 from raftsim.bughunt.sweep.subjects import EXCEPTION, Swarm
 from raftsim.cli.main import main
 
+FIRST_SEEDS = {"no-opening-entry": 2, "retry-applied-twice": 11}  # Earlier failures are slower to shrink.
+
 
 def first_failure(swarm, check=None):
-    failures = (result for result in map(swarm.run, range(100)) if result.verdict == FAILED)
+    seeds = range(FIRST_SEEDS.get(swarm.mutant, 0), 100)
+    failures = (result for result in map(swarm.run, seeds) if result.verdict == FAILED)
     return next(result for result in failures if check in (None, result.failed_check))
 
 

@@ -8,6 +8,7 @@ from raftsim.bughunt.swarm.autopilot_checks import AutopilotChecks
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.check.violation import InvariantViolated
 from raftsim.server.autopilot import Autopilot
+from raftsim.server.requests import REFUSED, ChangeMembership
 from raftsim.sim.world import World
 from raftsim.storm.cluster_queries import members
 from raftsim.storm.run_setup import Setup
@@ -39,3 +40,10 @@ def test_outdated_removal_is_detected(monkeypatch):
     monkeypatch.setattr(Autopilot, "_is_justified", lambda *_: True)
     with pytest.raises(InvariantViolated, match="which responded in the last"):
         return_during_removal()
+
+
+def test_empty_request_is_not_mistaken_for_a_change_by_autopilot():
+    setup = Setup(pings=True, autopilot=True)
+    world = World(3, seed=1, node_settings=setup.node_settings)
+    AutopilotChecks(world, setup, Counter())
+    assert world.request(elected(world), ChangeMembership(())).kind == REFUSED
