@@ -179,9 +179,9 @@ def test_faults_from_the_web_ui(home: Path) -> None:
         terminal.wait_for(f"● {follower} is isolated")
         click(terminal, {"clock": {"node": leader, "rate": 1.01}})
         press(terminal, "h", "✓ ok  Healed")
-        terminal.wait_for(rf"Degraded: .*3/3 servers up(.*\n)+.*● {leader}'s clock")  # healing only affects links
+        terminal.wait_for(rf"Degraded: .*3/3 servers up(.*\n)+.*● clock {leader}")  # healing only affects links
         click(terminal, {"disk": {"node": follower, "fail": "sync"}})
-        terminal.wait_for(f"● {follower}'s disk")
+        terminal.wait_for(f"● disk {follower}")
         terminal.type("w")
         terminal.wait_for(rf"{follower} +DOWN +exit \d+: ")  # the failed sync makes it exit on its own
         terminal.type("q")

@@ -50,7 +50,7 @@ export class ActionsPanel {
     this.now = now;
     this.choose = choose;
     void this.#start();
-    void showFaults();
+    void showFaults(() => !!this.moment()?.run.lost);
   }
 
   async #start() {
