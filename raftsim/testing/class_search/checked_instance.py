@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -102,6 +103,9 @@ class CheckedInstance:
         for call in checked:
             if isinstance(call.request, bytes):
                 self._run_checks(call, self._machine.apply(0, call.request))
+            else:
+                with suppress(*USER_ERRORS):
+                    self._machine.query(call.request)  # It may fill a cache.
         self._audit = StateAudit(self._machine, lambda: without_sessions(subject.new_machine()), checks_all=True)
 
     @property

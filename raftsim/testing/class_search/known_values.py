@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
+from decimal import Decimal
 from enum import Enum
 from itertools import islice
 from typing import Any, Final
@@ -26,7 +27,7 @@ _NO_KEY: Final = object()
 class Record:
     """An item of a collection, or a call with its result.
 
-    `status` has the values that could show a stage in the record's life, such as enums and whether a field is None.
+    `status` has the values that could show a stage in the record's life, such as enums and what is None or 0.
     """
 
     parent: Record | None = None
@@ -100,13 +101,13 @@ class KnownValues:
             for name, part in named:
                 self._visit(f"{source}.{name}", part, record, depth + 1)
         elif isinstance(value, dict):
-            record.status += (bool(value),)
+            record.status += (min(len(value), 2),)
             for key in _sample(list(value)):
                 entry = self._new_record(source, record, key)
                 self._visit(f"{source}.key", key, entry, depth + 1)
                 self._visit(source, value[key], entry, depth + 1)
         elif is_collection(value):
-            record.status += (bool(value),)
+            record.status += (min(len(value), 2),)
             for item in _sample(in_order(value)):
                 is_record = is_collection(item) or self._scalars.fields_of(item) is not None
                 self._visit(
@@ -115,6 +116,8 @@ class KnownValues:
         else:
             if value is None or isinstance(value, bool | Enum) or (type(value) is str and value in self._words):
                 record.status += (value,)
+            elif isinstance(value, int | float | Decimal) and not source.endswith(".key"):
+                record.status += (not value,)
             if _is_reusable(value):
                 record.values.add(value)
                 self._in_state[source].append((value, record))

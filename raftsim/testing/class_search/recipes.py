@@ -181,8 +181,9 @@ class Chooser:
         if origin in (Origin.RELATED, Origin.ANY, Origin.LARGEST):
             [source] = rng.choices(sources, [_likeness(name, source) for source in sources])
             rule = Rule(origin, source)
-            if is_ordered and rng.random() < (0.8 if origin is Origin.LARGEST or rule.source in earlier else 0.3):
-                rule = replace(rule, step=rng.choice(_STEPS[kind]) * rng.choice((1, 1, 1, -1)))
+            if is_ordered and rng.random() < (0.8 if origin is Origin.LARGEST or rule.source in earlier else 0.4):
+                signs = (1, 1, 1, -1) if origin is Origin.LARGEST else (1, -1)
+                rule = replace(rule, step=rng.choice(_STEPS[kind]) * rng.choice(signs))
         return self._at_boundary(rule, kind) if is_ordered and rng.random() < 0.15 else rule
 
     def _at_boundary(self, rule: Rule, kind: type) -> Rule:

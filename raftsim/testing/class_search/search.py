@@ -30,8 +30,8 @@ from raftsim.testing.class_search.code_paths import Path, Traced, constants_in
 from raftsim.testing.class_search.known_values import KnownValues
 from raftsim.testing.class_search.recipes import Choice, Chooser, Recipe
 from raftsim.testing.class_search.scalars import Scalars
-from raftsim.testing.class_search.sequence import CallSequence, Step
-from raftsim.testing.class_search.shrink import Failure, Shrinker
+from raftsim.testing.class_search.sequence import CallSequence, Step, essential_steps
+from raftsim.testing.class_search.shrink import Failure, Shrinker, failure_of
 from raftsim.testing.class_search.templates import NoArguments, Templates
 from raftsim.testing.evidence import Tally
 
@@ -43,7 +43,8 @@ _WANTED_SUCCESSES: Final = 100  # of each command
 _CALLS_PER_REPLAY: Final = 1500
 _SEQUENCE_CALLS: Final = (6, 6, 12, 12, 12, 20, 20, 20, 40, 100)
 _TARGETED_CALLS: Final = (3, 3, 6, 12)
-_TRIALS: Final = 8  # to find arguments for a call
+_TRIALS: Final = 5  # to find arguments for a call
+_FIRST_TRIALS: Final = 8  # while the method has rarely succeeded
 _TRIAL_WORK: Final = 0.2
 _RARE: Final = 10  # A rejection is always checked until its path has been taken this often.
 _HUGE: Final = 10**7
@@ -51,6 +52,7 @@ _MAX_PREFIX_CALLS: Final = 40
 MAX_START_CALLS: Final = 30  # A failing example must fit in a scenario file.
 _MAX_GROWTH_BYTES: Final = 20_000
 _KEPT: Final = 8  # recipes for each path, and sequences for each method
+_MINIMIZED_SUCCESSES: Final = (1, 2, 4, 8, 16)
 _MAX_REPEATS: Final = 8
 
 
@@ -76,6 +78,7 @@ class _Search:
         self._methods = list(subject.methods.values())
         self._findings = Findings(tallies={name: Tally() for name in subject.methods})
         initial = CheckedInstance(subject)
+        self._initial_state = initial.state
         self._max_bytes = initial.size_bytes + _MAX_GROWTH_BYTES
         codecs = [codec for method in self._methods for codec in method.parameters.values()]
         self._scalars = Scalars(codec.shape for codec in (codec_of(initial.state.__class__), *codecs))
@@ -190,13 +193,16 @@ class _Search:
         stays = repeated is not None or rng.random() < 0.5
         best: tuple[int, Recipe] | None = None
         is_new = self._successes(method) < _RARE
-        trials = _TRIALS if is_new else _TRIALS // 2
+        trials = _FIRST_TRIALS if is_new else _TRIALS
+        is_detailed = is_new or rng.random() < 0.35
         for trial in range(trials):
             try:
-                if best is not None and rng.random() < 0.6:
+                if repeated is not None and not trial:
+                    recipe = repeated
+                elif best is not None and rng.random() < (0.6 if is_new else 0.3):
                     recipe = self._chooser.mutated(method, best[1])
                 else:
-                    recipe = repeated or self._recipe(method)
+                    recipe = self._recipe(method, explores=not trial)
             except NoArguments:
                 self._findings.tallies[method.name].add(REFUSED, "no valid arguments were found")
                 break
@@ -207,9 +213,11 @@ class _Search:
                     return self._check(call, choice, is_extreme=True)
                 continue
             # The method may keep its arguments, or change them.
-            tried = sequence.try_on_copy(method, self._scalars.copy_arguments(choice.arguments), by_instruction=is_new)
+            tried = sequence.try_on_copy(
+                method, self._scalars.copy_arguments(choice.arguments), by_instruction=is_detailed
+            )
             is_rejected = _is_declared(method, tried.value) and not sequence.has_changed_copy()
-            if is_rejected and self._hits[method, tried.path] >= _RARE and (trial < trials - 1 or rng.random() < 0.5):
+            if is_rejected and self._hits[method, tried.path] >= _RARE and (trial < trials - 1 or rng.random() < 0.8):
                 self._keep(self._recipes[method, False].setdefault(tried.path, []), choice.recipe)
             elif (call := encoded(method, choice.arguments)) is None:
                 sequence.reset_copy()
@@ -224,14 +232,16 @@ class _Search:
         self._work += _TRIAL_WORK
         return False
 
-    def _recipe(self, method: Method) -> Recipe:
+    def _recipe(self, method: Method, *, explores: bool) -> Recipe:
+        """With `explores`, favor a new recipe. Otherwise, a method that's easy to satisfy would get no variety."""
         rng, chooser = self._rng, self._chooser
         successful, rejected = self._recipes[method, True], self._recipes[method, False]
-        chance = rng.random()
-        if successful and chance < 0.85:
+        if explores and rng.random() < 0.4:
+            return chooser.new_recipe(method)
+        if successful and rng.random() < 0.9:
             recipe = rng.choice(rng.choice(list(successful.values())))
-            return chooser.mutated(method, recipe) if chance < 0.35 else recipe
-        if rejected and chance < (0.93 if successful else 0.75):
+            return chooser.mutated(method, recipe) if rng.random() < (0.7 if explores else 0.2) else recipe
+        if rejected and rng.random() < 0.8:
             return chooser.mutated(method, rng.choice(rejected[max(rng.choices(list(rejected), k=2), key=len)]))
         return chooser.new_recipe(method)
 
@@ -255,19 +265,23 @@ class _Search:
         behaviors: list[Hashable] = [(method, path), (method, is_ok, choice and choice.status)]
         arguments = choice.arguments if choice else call.arguments()
         if response.changed_state:
-            self._add_enabler(method)
+            if self._successes(method) == 1:
+                self._enablers.pop(method, None)
+            self._add_enabler(method, sequence.steps)
             # The result may be a part of the state, which later calls change.
             step = Step(call, choice.recipe if choice else Recipe(arguments, {}), arguments, self._scalars.copy(result))
             behaviors.append((method, min(sequence.add(step), _MAX_REPEATS)))
             behaviors += dict.fromkeys(sequence.known.statuses())
             sequence.has_extremes |= is_extreme
+            if self._successes(method) in _MINIMIZED_SUCCESSES and not sequence.has_extremes:
+                self._add_minimal_enabler(method)
         elif is_ok:
             sequence.known.add_call(method.name, arguments, result)
         elif not self._successes(method) and len(path) >= self._furthest[method]:
             if len(path) > self._furthest[method]:
                 self._enablers.pop(method, None)
             self._furthest[method] = len(path)
-            self._add_enabler(method)
+            self._add_enabler(method, sequence.steps)
         if choice is not None:
             self._keep(self._recipes[method, is_ok].setdefault(path, []), choice.recipe)
             if is_ok:
@@ -283,9 +297,18 @@ class _Search:
             note = f"a request was refused because query raised {describe_error(response.value)}"
             self._findings.notes.setdefault(f"query {type(response.value).__name__}", note)
 
-    def _add_enabler(self, method: Method) -> None:
-        """Keep the current steps. Short sequences have small states, in which the right record is easier to find."""
+    def _add_minimal_enabler(self, method: Method) -> None:
         steps = self._sequence.steps
+        if len(steps) < 2 * _MAX_PREFIX_CALLS:
+            self._work += len(steps) ** 2 / 100 * (1 + self._sequence.instance.size_bytes / _BYTES_PER_CALL)
+            steps = essential_steps(self._initial_state, steps)
+            if failure := failure_of(self._subject, [step.call for step in steps], replays=False):
+                self._sequence.instance.calls = failure.calls
+                raise failure.error
+            self._add_enabler(method, steps[:-1])
+
+    def _add_enabler(self, method: Method, steps: list[Step]) -> None:
+        """Prefer short sequences. They have small states, in which the right record is easier to find."""
         if not self._sequence.has_extremes and len(steps) < _MAX_PREFIX_CALLS:
             kept = self._enablers[method]
             kept.append(list(steps))

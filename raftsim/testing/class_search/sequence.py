@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 from raftsim.machine.user_errors import USER_ERRORS
@@ -73,6 +74,16 @@ class CallSequence:
             return fingerprint(self._copy)
         except USER_ERRORS:
             return None
+
+
+def essential_steps(initial: Any, steps: list[Step]) -> list[Step]:
+    """Delete the steps that the later ones don't need for their results."""
+    for position in reversed(range(len(steps) - 1)):
+        rest, state = steps[:position] + steps[position + 1 :], _copy_of(initial)
+        with suppress(*USER_ERRORS):
+            if all(step.call.method.function(state, **step.call.arguments()) == step.result for step in rest):
+                steps = rest
+    return steps
 
 
 def _copy_of(state: Any) -> Any:
