@@ -165,8 +165,8 @@ class Candidate:
         self._attempts = 0
         server.require_state(rule.FAST_FAILOVER, cause, FOLLOWER, before.term, before.vote, None)
         server.require_same_timer(cause)
-        if raft.election_deadline > now + raft.settings.failover_delay_max_s:
-            raise RuleBroken(rule.FAST_FAILOVER, f"waits {raft.election_deadline - now:.3f} s after {cause}")
+        if raft.deadline > now + raft.settings.failover_delay_max_s:
+            raise RuleBroken(rule.FAST_FAILOVER, f"waits {raft.deadline - now:.3f} s after {cause}")
 
     def _check_backoff(self, now: float) -> None:
         raft = self._server.raft

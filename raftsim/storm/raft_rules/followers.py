@@ -10,7 +10,7 @@ from raftsim.raft.config import Config
 from raftsim.raft.messages import Append, AppendReply, InstallReply, Message
 from raftsim.raft.progress import REPLICATE, SNAPSHOT, Progress
 from raftsim.storm.raft_rules import rule
-from raftsim.storm.raft_rules.quorums import holds_vote
+from raftsim.storm.raft_rules.quorums import holds_vote, voters_of
 from raftsim.storm.raft_rules.rule import RuleBroken
 from raftsim.storm.raft_rules.server import Server
 
@@ -77,8 +77,14 @@ class Followers:
         return Peer(progress, now, goal=self._server.raft.log.last_index, goal_since=now)
 
     def count_votes(self, config: Config) -> None:
+        """Determine whose replies count. `config` must be the leader's latest configuration."""
         for id, peer in self.peers.items():
             peer.counts = peer.incarnation is None or holds_vote(config, id, peer.incarnation)
+            has_lost_disk = not peer.counts and id in voters_of(config)
+            if peer.progress.lost_disk != has_lost_disk:
+                problem = f"{'ignores' if peer.progress.lost_disk else 'counts'} {self._server.name(id)}'s replies"
+                disk = f"incarnation {peer.incarnation} {'holds no' if has_lost_disk else 'has not lost its'} vote"
+                raise RuleBroken(rule.MATCH_INDEX, f"{problem}, but its {disk}")
 
     def note_rounds(self, now: float) -> None:
         """Record the rounds that the current input started, or the end of the turn."""
@@ -130,6 +136,8 @@ class Followers:
                 peer = self.peers[id] = self._new_peer(server.raft.progress.get(id) or Progress(1, now), now)
             peer.incarnation = reply.incarnation
             peer.counts = holds_vote(config, id, reply.incarnation)
+            if server.raft.configs[-1][0] == server.before.config_index:
+                self.count_votes(config)
         if reply.round > peer.round:
             peer.round = reply.round
             peer.idle_replies = 0

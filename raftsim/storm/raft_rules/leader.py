@@ -118,8 +118,8 @@ class Leader:
         else:
             server.require_same_state(rule.STAY_LEADER, cause)
         if commit > before.commit and raft.role == LEADER:
-            if raft.heartbeat_deadline > now + raft.settings.commit_delay_s:
-                problem = f"waits {raft.heartbeat_deadline - now:.3f} s before it announces commit index {commit}"
+            if raft.deadline > now + raft.settings.commit_delay_s:
+                problem = f"waits {raft.deadline - now:.3f} s before it announces commit index {commit}"
                 raise RuleBroken(rule.ANNOUNCE_COMMIT, problem)
             if commit == raft.log.last_index:
                 self._check_uncommitted_bytes()
@@ -187,8 +187,8 @@ class Leader:
         if raft.role != LEADER:
             return
         self.heartbeat_due = now + raft.settings.heartbeat_interval_s
-        if raft.heartbeat_deadline > self.heartbeat_due:
-            raise RuleBroken(rule.HEARTBEATS, f"waits {raft.heartbeat_deadline - now:.3f} s until its next heartbeat")
+        if raft.deadline > self.heartbeat_due:
+            raise RuleBroken(rule.HEARTBEATS, f"waits {raft.deadline - now:.3f} s until its next heartbeat")
         followers.forget_old_rounds(now)
         self._check_heartbeats(raft.outbox[server.before.sent :], now)
         if self.reads.pending:
