@@ -94,7 +94,7 @@ class AgentRun:
         self._reached: Counter[str] = Counter()
         self._milestones = MilestoneWatch(self._reached)
         names = [f"n{number + 1}" for number in range(setup.servers)]
-        self._rules = RaftRules(setup.slot_s)
+        self._rules = RaftRules(setup.slot_s, for_agents=True)
         self.world = AgentWorld(
             names,
             seed=plan.seed,

@@ -21,6 +21,7 @@ from raftsim.raft import (
 )
 from raftsim.raft.raft import Raft
 from raftsim.raft.state import RaftState
+from raftsim.server.node import Node
 from raftsim.storm.raft_rules.rule import ELECTION_RULES, FOLLOWER_RULES, STORAGE_RULES
 
 
@@ -188,3 +189,15 @@ def committed_config_forgotten() -> None:
     Source: Raft dissertation sections 4.1 and 4.2.2
     """
     edit(RaftState, "commit_to", ("self.configs[1][0] <= index", "self.configs[1][0] < index"))
+
+
+@with_reproducer(servers_restart)
+@mutant("B92", "a reply doesn't wake the server up", failed_check=STORAGE_RULES)
+def missed_wakeup() -> None:
+    """A leader doesn't schedule a turn when an acknowledgment commits an entry.
+
+    The client's response then waits for the next timer.
+
+    Source: Raft Figure 2 (rules for all servers)
+    """
+    edit(Node, "receive", ("self._turn_if_due()", "type(message) is AppendReply or self._turn_if_due()"))

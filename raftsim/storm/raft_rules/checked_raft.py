@@ -29,13 +29,15 @@ from raftsim.storm.raft_rules.voter import check_vote
 class RaftRules:
     """Keeps a run's first `violation`. Pass `raft_factory` to a `World` or an `AgentWorld`.
 
-    `slot_s` is how long a server's random draws stay the same (see keyed_random.py).
+    `slot_s` is how long a server's random draws stay the same (see keyed_random.py). `for_agents` means that the
+    servers schedule their turns on event loops, where the rules can't see them.
     """
 
-    def __init__(self, slot_s: float = 0.0) -> None:
+    def __init__(self, slot_s: float = 0.0, *, for_agents: bool = False) -> None:
         self.violation: Violation | None = None
         self.on_violation: Callable[[Violation], None] = lambda _: None
         self.slot_s = slot_s
+        self.for_agents = for_agents
         self.names: dict[str, str] = {}  # by server ID
 
     def raft_factory(self, name: str, timeline: Timeline) -> NewRaft:
@@ -96,6 +98,8 @@ class CheckedRaft(Raft):
     # Messages
 
     def receive(self, message: Message, now: float) -> None:
+        if self.events or self.entries_to_send or self.outbox or self.messages_after_sync or self.ready_reads:
+            self._check(partial(self._check_turn_is_due, message))
         self._before.capture(self)
         had_unwritten_chunk = self.chunk_received is not None
         if isinstance(message, Append):
@@ -124,6 +128,12 @@ class CheckedRaft(Raft):
                 self._check_role_change(now)
         except RuleBroken as broken:
             self._report(broken)
+
+    def _check_turn_is_due(self, message: Message) -> None:
+        if not (self._timeline.due or self._rules.for_agents):
+            output = f"{len(self.events)} events and {len(self.outbox) + len(self.messages_after_sync)} messages"
+            problem = f"had output waiting ({output}) when {self._server.describe(message)} arrived, but no turn due"
+            raise RuleBroken(rule.TAKE_TURNS, problem)
 
     def _check_reply(self, reply: AppendReply | InstallReply, now: float) -> None:
         if reply.term > self._before.term:

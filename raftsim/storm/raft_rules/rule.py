@@ -84,6 +84,7 @@ CLEANUP: Final = Rule(LEADER_RULES, "optional cleanup")
 
 RESTART: Final = Rule(STORAGE_RULES, "restart")
 PERSIST: Final = Rule(STORAGE_RULES, "persist")
+TAKE_TURNS: Final = Rule(STORAGE_RULES, "no idle output")
 DURABLE_INDEX: Final = Rule(STORAGE_RULES, "durable index")
 APPLY: Final = Rule(STORAGE_RULES, "apply")
 ACTIVE_CONFIG: Final = Rule(STORAGE_RULES, "latest configuration")
