@@ -120,7 +120,7 @@ class Reference:
         """Check a server's state, after `applied` has checked its result."""
         expected = self._audit.states.get(index)
         if expected is not None and not self._ended and self._work[index] == data:
-            actual = state_or_none(machine)
+            actual = expected if self._audit.has_fingerprint_of(machine, index) else state_or_none(machine)
             if actual is not None and actual != expected:
                 moment = f"after {describe_request(machine, data)} at index {index}"
                 difference = state_difference(machine, actual, expected)

@@ -71,6 +71,7 @@ class StateAudit:
         self._checks_all = checks_all
         self._adapter = adapter_in(machine)
         self._budget = Budget()
+        self._fingerprints: dict[int, bytes | None] = {}  # of `states`
         self._call_counts: dict[bytes, int] = {}  # by method
         self.fingerprint = fingerprint_or_none(self._adapter)
         self._state: bytes | None = None  # the result of `state_of`, until the state changes
@@ -92,6 +93,12 @@ class StateAudit:
         """Return a copy's state, if the budget allows."""
         state = state_or_none(machine) if self._budget.allows_check() else None
         return None if state is None else self._budget.spend(state)
+
+    def has_fingerprint_of(self, machine: Machine, index: int) -> bool:
+        """Return whether a fingerprint shows that a copy's state equals `states[index]`, which saves a snapshot."""
+        expected = self._fingerprints.get(index)
+        inner: Any = without_sessions(machine)
+        return expected is not None and fingerprint_or_none(inner) == expected
 
     def apply(self, index: int, data: bytes) -> Any:
         machine, adapter = self._machine, self._adapter
@@ -144,9 +151,9 @@ class StateAudit:
         except USER_ERRORS as error:
             self._fail(data, f"left a state that can't be saved: {describe_error(error)}", error)
             return
+        self._fingerprints[index] = self.fingerprint
         self._check_result(data, lambda: unwrap_result(data, plain_answer(copy.apply(index, data))), result)
-        inner: Any = without_sessions(copy)
-        if self.fingerprint is not None and fingerprint_or_none(inner) == self.fingerprint:
+        if self.has_fingerprint_of(copy, index):
             return
         if (copied := state_or_none(copy)) is not None and copied != after:
             difference = state_difference(machine, copied, after)

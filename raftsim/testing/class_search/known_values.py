@@ -6,7 +6,7 @@ A call such as `complete(job_id, worker, token)` only succeeds if its arguments 
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass, field
 from decimal import Decimal
 from enum import Enum
@@ -79,7 +79,7 @@ class KnownValues:
         scalars = self._scalars.split_arguments(arguments)
         scalars += islice(self._scalars.split(f"{name}.result", result), _MAX_CALL_VALUES)
         for path, value in scalars[: 2 * _MAX_CALL_VALUES]:
-            if _is_reusable(value):
+            if is_reusable(value):
                 record.values.add(value)
                 self._in_calls[f"call.{path}"].append((value, record))
         return record
@@ -118,7 +118,7 @@ class KnownValues:
                 record.status += (value,)
             elif isinstance(value, int | float | Decimal) and not source.endswith(".key"):
                 record.status += (not value,)
-            if _is_reusable(value):
+            if is_reusable(value):
                 record.values.add(value)
                 self._in_state[source].append((value, record))
 
@@ -127,5 +127,5 @@ def _sample(items: list[Any]) -> list[Any]:
     return items if len(items) <= _OLDEST_ITEMS + _NEWEST_ITEMS else items[:_OLDEST_ITEMS] + items[-_NEWEST_ITEMS:]
 
 
-def _is_reusable(value: object) -> bool:
-    return value is not None and not isinstance(value, bool | bytearray)
+def is_reusable(value: object) -> bool:
+    return value is not None and isinstance(value, Hashable) and not isinstance(value, bool)

@@ -20,6 +20,7 @@ from typing import Any, Final, NamedTuple
 from uuid import UUID
 
 from raftsim.replicated.methods import Method
+from raftsim.testing.class_search.checked_instance import encoded
 from raftsim.testing.class_search.comparisons import boundaries
 from raftsim.testing.class_search.known_values import Fact, KnownValues, Record
 from raftsim.testing.class_search.scalars import Scalars
@@ -36,6 +37,7 @@ _STEPS: Final[dict[type, Sequence[Any]]] = {
     datetime: _DURATIONS,
     timedelta: _DURATIONS,
 }
+_HUGE: Final = 10**7  # A loop of this length may take seconds.
 _GOOD_RULES: Final = 30
 
 
@@ -76,7 +78,7 @@ class Choice(NamedTuple):
     arguments: dict[str, Any]
     recipe: Recipe
     status: tuple[Any, ...]
-    largest: int  # the magnitude of the largest integer
+    has_huge_number: bool
 
 
 class Chooser:
@@ -155,8 +157,7 @@ class Chooser:
         for position in probed[:3]:
             values[position] = self._boundary(method, recipe.template, values, position, rules[scalars[position][0]])
         arguments = self._scalars.join_arguments(recipe.template, values)
-        largest = max((abs(value) for value in values if type(value) is int), default=0)
-        return Choice(arguments, Recipe(recipe.template, rules), status or (), largest)
+        return Choice(arguments, Recipe(recipe.template, rules), status or (), _largest(values) > _HUGE)
 
     def _new_rule(self, name: str, kind: type, known: KnownValues, earlier: dict[str, Any]) -> Rule:
         rng, is_ordered = self._rng, kind in _STEPS
@@ -218,8 +219,14 @@ class Chooser:
             probed = [*values[:position], probe, *values[position + 1 :]]
             return self._try_call(method, self._scalars.join_arguments(template, probed))
 
-        found = boundaries(values[position], run)
+        # A method may rely on its type hints, even to finish.
+        is_valid = encoded(method, self._scalars.join_arguments(template, values)) is not None
+        found = boundaries(values[position], run) if is_valid and _largest(values) <= _HUGE else []
         return _plus(found[(rule.boundary or 0) % len(found)], rule.step) if found else values[position]
+
+
+def _largest(values: list[Any]) -> int:
+    return max((abs(value) for value in values if type(value) is int), default=0)
 
 
 def _plus(value: Any, step: Any) -> Any:
@@ -236,6 +243,8 @@ def _numbered(like: Any, number: int) -> Any:
 
 def _is_small(value: object) -> bool:
     """Sums of reused amounts would grow exponentially, and a method may loop or allocate in proportion to one."""
+    if isinstance(value, Decimal) and value.is_nan():
+        return False
     return not isinstance(value, int | float | Decimal) or -LARGE <= value <= LARGE
 
 

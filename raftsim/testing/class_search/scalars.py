@@ -61,9 +61,6 @@ class Scalars:
     def copy(self, value: Any) -> Any:
         return self.join(value, (scalar for _, scalar in self.split("", value)))
 
-    def copy_arguments(self, arguments: dict[str, Any]) -> dict[str, Any]:
-        return {name: self.copy(value) for name, value in arguments.items()}
-
     def split_arguments(self, arguments: dict[str, Any]) -> list[tuple[str, Any]]:
         return [scalar for name, value in arguments.items() for scalar in self.split(name, value)]
 

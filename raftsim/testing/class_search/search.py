@@ -47,7 +47,6 @@ _TRIALS: Final = 5  # to find arguments for a call
 _FIRST_TRIALS: Final = 8  # while the method has rarely succeeded
 _TRIAL_WORK: Final = 0.2
 _RARE: Final = 10  # A rejection is always checked until its path has been taken this often.
-_HUGE: Final = 10**7
 _MAX_PREFIX_CALLS: Final = 40
 MAX_START_CALLS: Final = 30  # A failing example must fit in a scenario file.
 _MAX_GROWTH_BYTES: Final = 20_000
@@ -208,20 +207,14 @@ class _Search:
                 break
             choice = self._chooser.follow(method, recipe, sequence.known, stays=stays)
             self._work += _TRIAL_WORK * (1 + sequence.instance.size_bytes / _BYTES_PER_CALL)
-            if sequence.has_extremes or choice.largest > _HUGE:
-                if call := encoded(method, choice.arguments):
-                    return self._check(call, choice, is_extreme=True)
+            if (call := encoded(method, choice.arguments)) is None:
                 continue
-            # The method may keep its arguments, or change them.
-            tried = sequence.try_on_copy(
-                method, self._scalars.copy_arguments(choice.arguments), by_instruction=is_detailed
-            )
+            if sequence.has_extremes or choice.has_huge_number:
+                return self._check(call, choice, is_extreme=True)
+            tried = sequence.try_on_copy(method, call.arguments(), by_instruction=is_detailed)
             is_rejected = _is_declared(method, tried.value) and not sequence.has_changed_copy()
             if is_rejected and self._hits[method, tried.path] >= _RARE and (trial < trials - 1 or rng.random() < 0.8):
                 self._keep(self._recipes[method, False].setdefault(tried.path, []), choice.recipe)
-            elif (call := encoded(method, choice.arguments)) is None:
-                sequence.reset_copy()
-                continue
             elif not is_rejected and is_extreme and (extreme := self._with_extreme(call)):
                 sequence.reset_copy()
                 return self._check(extreme, is_extreme=True)

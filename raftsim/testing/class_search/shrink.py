@@ -19,6 +19,7 @@ from raftsim.testing.class_search.checked_instance import (
     encoded,
     replay_elsewhere,
 )
+from raftsim.testing.class_search.known_values import is_reusable
 from raftsim.testing.class_search.scalars import Scalars, in_order, is_collection
 
 _MAX_CALLS: Final = 30_000  # in all attempts
@@ -119,7 +120,7 @@ class Shrinker:
         kept: list[EncodedCall | None] = []
 
         def rename(name: str, value: Any) -> Any:
-            return value if isinstance(value, bytearray) else renamed.get((_noun(name), value), value)
+            return renamed.get((_noun(name), value), value) if is_reusable(value) else value
 
         self._remaining -= len(calls)
         later = [self._scalars.split_arguments(call.arguments()) for call in calls]
@@ -129,7 +130,7 @@ class Shrinker:
             if now is not None:
                 kept.append(changed)
             for old_value, new_value in zip(was or (), repeat(_DELETED) if now is None else now, strict=False):
-                if old_value != new_value and old_value is not None and not isinstance(old_value, bool | bytearray):
+                if old_value != new_value and is_reusable(old_value):
                     nouns = self._nouns_for(old_value, later[position + 1 :])
                     renamed |= {(noun, old_value): new_value for noun in nouns}
         return [*kept, self._with_scalars(calls[-1], rename)]
@@ -146,7 +147,8 @@ class Shrinker:
     def _result(self, call: EncodedCall, state: Any) -> list[Any] | None:
         """Return the scalars in a call's result, or None if it raised."""
         try:
-            return [value for _, value in self._scalars.split("", call.method.function(state, **call.arguments()))]
+            with cpu_limit(call.method, lambda: any(each.has_extremes() for each in self._failure.calls)):
+                return [value for _, value in self._scalars.split("", call.method.function(state, **call.arguments()))]
         except USER_ERRORS:
             return None
 

@@ -1,11 +1,15 @@
 """The search without a cluster reaches commands that depend on each other, and shrinks what it finds."""
 
 import sys
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
+from typing import Annotated
 
 import pytest
+from msgspec import Meta
 
+from raftsim.replicated import Replicated, command
 from raftsim.replicated.schema import methods_of
 from raftsim.testing.class_search import search
 from raftsim.testing.class_search.checked_instance import Subject
@@ -51,6 +55,29 @@ def test_a_deep_bug_is_found_and_shrunk(shop, message, methods):
     failure = findings_for(shop).failure
     assert message in str(failure.error)
     assert sorted(call.method.name for call in failure.calls) == methods.split()
+
+
+@dataclass
+class Nothing:
+    pass
+
+
+@dataclass
+class Unusual(Replicated):
+    zero: int = 0
+    unknown: Decimal = Decimal("NaN")
+    raw: bytearray = field(default_factory=bytearray)
+
+    @command
+    def store(self, step: Annotated[int, Meta(gt=0, le=9)], rate: Decimal, raw: bytearray, _: Nothing) -> Nothing:
+        if step <= 0:
+            pytest.fail("a method got an argument that its type hint refuses")
+        self.raw = raw[:step] if rate else bytearray()
+        return Nothing()
+
+
+def test_unusual_values_and_constraints():
+    assert search_calls(Subject(factory_for(Unusual), methods_of(Unusual)), examples=1).failure is None
 
 
 def test_slow_methods_end_the_search_with_a_note(monkeypatch):
