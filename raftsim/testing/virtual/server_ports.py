@@ -58,8 +58,9 @@ class ServerPorts:
         """Start serving `world`, which must use this object's methods in its `observers` and `listener`."""
         self._world = world
         self._loop = loop
+        needed = {START, CRASH}.union(*(telemetry.logged for telemetry in self._telemetry.values()))
         for kind, observers in world.listeners.items():
-            if kind not in {START, CRASH}.union(*(telemetry.logged for telemetry in self._telemetry.values())):
+            if kind not in needed and self.observe in observers:  # Only the checkers get some kinds.
                 observers.remove(self.observe)  # Skip most event kinds, because observing them is expensive.
                 self._unobserved.append(observers)
         for name in world.alive:
