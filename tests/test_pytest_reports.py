@@ -111,6 +111,7 @@ def test_summary_has_the_evidence_from_worker_processes(pytester):
     result.assert_outcomes(passed=2, warnings=1)
     result.stdout.fnmatch_lines_random(
         [
+            "These tests omit *-tier=agent*",
             "*::TestOrders: 3 examples; place_order: 3 ok",
             "  faults: none; 3 elections, 0 removals, *",
             "*::test_invalid: 2 examples; test: 2 refused",
@@ -118,3 +119,10 @@ def test_summary_has_the_evidence_from_worker_processes(pytester):
             "*%, place_order: ok",
         ]
     )
+
+
+def test_summary_does_not_call_agents_untested_if_a_test_ran_them(pytester):
+    pytester.makepyfile(PROPERTIES.replace("    @rule()", "    tier = 'agent'\n\n    @rule()"))
+    result = run_with_plugins(pytester, PLUGIN, "hypothesispytest")
+    result.stdout.fnmatch_lines(["*::TestOrders: 3 examples*"])
+    assert "These tests omit" not in str(result.stdout)

@@ -8,7 +8,10 @@ from typing import Any, Final
 
 import pytest
 
+from raftsim.base.tiers import AGENT_TIER_ONLY, PROTOCOL
+
 _SUMMARIES: Final = pytest.StashKey[list[tuple[str, ...]]]()
+_TIERS: Final = pytest.StashKey[set[str]]()
 
 
 @pytest.hookimpl(wrapper=True)
@@ -19,6 +22,7 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
     path, line, _ = item.reportinfo()
     with evidence_totals.collecting((str(path), (line or 0) + 1)) as totals:
         item.stash[_SUMMARIES] = totals.summaries
+        item.stash[_TIERS] = totals.tiers
         return (yield)
 
 
@@ -27,6 +31,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     report = yield
     if call.when == "call" and (summaries := item.stash.get(_SUMMARIES, None)):
         report.raftsim_evidence = summaries  # pytest-xdist passes a report's attributes on to the main process.
+        report.raftsim_tiers = sorted(item.stash[_TIERS])
     return report
 
 
@@ -35,6 +40,8 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
     if not reports or terminalreporter.verbosity < -1:
         return
     terminalreporter.section("raftsim property tests")
+    if {tier for report in reports for tier in report.raftsim_tiers} == {PROTOCOL}:
+        terminalreporter.line(f"These tests omit {AGENT_TIER_ONLY}. For those, run 'raftsim sweep swarm -tier=agent'.")
     for report in reports:
         for requests, *details in report.raftsim_evidence:
             terminalreporter.line(f"{report.nodeid.removesuffix('::runTest')}: {requests}")

@@ -90,6 +90,7 @@ class Evidence:
     events: Counter[str] = field(default_factory=Counter)  # by singular noun
     ignored_settings: set[str] = field(default_factory=set)
     skipped_hooks: set[str] = field(default_factory=set)
+    tiers: set[str] = field(default_factory=set)
     notes: dict[str, str] = field(default_factory=dict)  # by subject, so that similar notes appear once
     class_calls: dict[str, Tally] = field(default_factory=dict)
     locations: dict[str, Location] = field(default_factory=dict)
@@ -100,6 +101,7 @@ class Evidence:
         self.notes = other.notes | self.notes
         self.skipped_hooks |= other.skipped_hooks
         self.ignored_settings |= other.ignored_settings
+        self.tiers |= other.tiers
         self.examples += other.examples
         self.rule_runs.update(other.rule_runs)
         self.events.update(other.events)

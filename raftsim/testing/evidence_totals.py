@@ -19,6 +19,7 @@ class Totals:
 
     def __init__(self) -> None:
         self.summaries: list[tuple[str, ...]] = []
+        self.tiers: set[str] = set()  # in which those properties ran
         self.evidence: defaultdict[str, Evidence] = defaultdict(Evidence)  # by class name, or "" for `@given`
         self.failed: set[str] = set()  # A test may expect the failure, and shrinking skews the counts.
 
@@ -65,11 +66,13 @@ def collecting(location: Location | None = None) -> Iterator[Totals]:
     for name, evidence in totals.evidence.items():
         if name not in totals.failed:
             totals.summaries.append(evidence.summary())
+            totals.tiers |= evidence.tiers
             for gap in evidence.gaps():
                 where = evidence.locations.get(gap.source) or evidence.locations.get("") or location
                 _warn(f"{name}: {gap.message}" if name else gap.message, where, is_wrong_pass=gap.is_skipped_check)
     if outer is not None:
         outer.summaries += totals.summaries
+        outer.tiers |= totals.tiers
 
 
 def _warn(message: str, location: Location, *, is_wrong_pass: bool) -> None:

@@ -14,6 +14,7 @@ from typing import Final, TypedDict
 from hypothesis import event, note
 from hypothesis import strategies as st
 
+from raftsim.base.tiers import PROTOCOL
 from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario.language.head_types import ClusterSection, Head, HeadWithMachine
 from raftsim.scenario.steps.run_context import Line
@@ -93,6 +94,7 @@ def start_example(
     cluster = cluster_class._simulated(choices["seed"], _show_line, keys, [events])
     random.setstate(random_state)  # The agent tier seeds the global generator, which a strategy must not change.
     cluster._recorder.evidence.events = events.counts
+    cluster._recorder.evidence.tiers.add(keys.get("tier", PROTOCOL))
     if in_example():
         if after_example(partial(_end_example, cluster, test_name, sys.exception())):
             cluster._recorder.note_truth_values()
