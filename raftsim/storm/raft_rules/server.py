@@ -8,8 +8,8 @@ from math import inf
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored
 from raftsim.raft.messages import AppendReply, InstallReply, Message, VoteReply
+from raftsim.raft.raft import Raft
 from raftsim.raft.roles import FOLLOWER
-from raftsim.raft.state import RaftState
 from raftsim.storm.raft_rules import rule
 from raftsim.storm.raft_rules.quorums import holds_vote
 from raftsim.storm.raft_rules.rule import Rule, RuleBroken
@@ -18,7 +18,7 @@ from raftsim.storm.raft_rules.rule import Rule, RuleBroken
 class Before:
     """The state that the current input found."""
 
-    def __init__(self, raft: RaftState) -> None:
+    def __init__(self, raft: Raft) -> None:
         self.term = 0
         self.vote: str | None = None
         self.role = FOLLOWER
@@ -32,7 +32,7 @@ class Before:
         self.sent = 0  # the number of messages that were queued to be sent immediately
         self.held = 0  # the number that were queued to be sent after the sync
 
-    def capture(self, raft: RaftState) -> None:
+    def capture(self, raft: Raft) -> None:
         self.term = raft.term
         self.vote = raft.vote
         self.role = raft.role
@@ -49,7 +49,7 @@ class Before:
 class Server:
     """One server process. `names` maps IDs to names. Times are by the server's own clock."""
 
-    def __init__(self, raft: RaftState, restored: Restored, names: dict[str, str], now: float) -> None:
+    def __init__(self, raft: Raft, restored: Restored, names: dict[str, str], now: float) -> None:
         self.raft = raft
         self.before = Before(raft)
         self.started = now
