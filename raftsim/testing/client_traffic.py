@@ -13,11 +13,11 @@ from raftsim.machine.sessions import register_command, session_command
 from raftsim.machine.variable_commands import delete_command, put_command
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.model.variable_requests import ITEM, NAMESPACE
+from raftsim.testing.evidence import BUILT_IN
 from raftsim.testing.storms import PREFIX, StormScope
 from raftsim.testing.tested_cluster import Step, TestedCluster
 
 _SESSION_SHARE: Final = 0.25  # of the examples
-_LOCK_SHARE: Final = 0.08  # of the storms
 _ABSENT: Final = f"{PREFIX}absent"  # A change to any variable ends a watch on a missing one.
 _SESSION_PATH: Final = f"{PREFIX}session"
 _OUTAGES: Final = ("crash", "stop")
@@ -29,35 +29,29 @@ def open_session(cluster: TestedCluster) -> int | None:
     """Return the ID of a new session in some examples, and None in the others."""
     if Random(cluster.seed).random() >= _SESSION_SHARE:
         return None
-    outcome = cluster.command(register_command(0), within="1s")
+    with cluster._recorder.attributing_to(BUILT_IN):
+        outcome = cluster.command(register_command(0), within="1s")
     session: int | None = outcome.value["value"] if outcome.ok else None
     return session
 
 
-def with_client_traffic(storm: list[Step], seed: int, scope: StormScope, session: int | None) -> list[Step]:
-    """Return the storm with more requests, or occasionally a storm around a lock instead."""
-    if not (scope.may_write and scope.may_read):
-        return storm
-    traffic = _Traffic(Random(f"{seed}/clients"), scope)
-    return traffic.hold_lock() if traffic.chance(_LOCK_SHARE) else traffic.add_to(storm, session)
-
-
-class _Traffic:
+class ClientTraffic:
     def __init__(self, rng: Random, scope: StormScope) -> None:
         self._rng = rng
         self._scope = scope
         self._steps: list[Step] = []
 
     def add_to(self, storm: list[Step], session: int | None) -> list[Step]:
+        """Return the storm with more requests."""
         down = None  # the server that went down last
         for step in storm:
             outage = next((step[verb] for verb in _OUTAGES if verb in step), None)
-            if LEADER in (outage, step.get("isolate")) and self.chance(0.4):
+            if LEADER in (outage, step.get("isolate")) and self._chance(0.4):
                 self._forward_request()
-            if "isolate" in step and self.chance(0.6):  # This server may learn of the next change from a snapshot.
-                self._send({"read": {"path": _ABSENT, "stale": self.chance(0.8), "watch": "3s"}}, step["isolate"])
+            if "isolate" in step and self._chance(0.6):  # This server may learn of the next change from a snapshot.
+                self._send({"read": {"path": _ABSENT, "stale": self._chance(0.8), "watch": "3s"}}, step["isolate"])
             self._steps.append(step)
-            if step.get("isolate") == LEADER and self.chance(0.15):
+            if step.get("isolate") == LEADER and self._chance(0.15):
                 self._send({"operator": {"get": self._rng.choice(_OPERATOR_READS)}}, LEADER)
             if outage is not None:
                 down = outage if isinstance(outage, str) and outage != LEADER else self._member()
@@ -70,7 +64,7 @@ class _Traffic:
 
     def _forward_request(self) -> None:
         """Let a follower's request reach the leader, but not always its response."""
-        if self.chance(0.75):
+        if self._chance(0.75):
             self._send({"write": {f"{PREFIX}a": f"{self._scope.prefix}f{len(self._steps)}"}}, "follower:1")
         else:
             self._send({"read": f"{PREFIX}a"}, "follower:1")
@@ -80,7 +74,7 @@ class _Traffic:
         """Send one command of a session twice, at random points of the storm."""
         cas = self._rng.choice([None, None, 0])
         put = put_command(NAMESPACE, _SESSION_PATH, {ITEM: self._scope.prefix}, cas, 0)
-        command = delete_command(NAMESPACE, _SESSION_PATH, cas) if self.chance(0.2) else put
+        command = delete_command(NAMESPACE, _SESSION_PATH, cas) if self._chance(0.2) else put
         request = {"command": {"hex": session_command(session, self._rng.randrange(1, 2**32), command).hex()}}
         for _ in range(2):
             self._send(request, self._server())
@@ -90,7 +84,7 @@ class _Traffic:
         """Renew a lock while leadership moves. Clocks jump, because simulating a whole lease would be slow."""
         rng = self._rng
         path = f"{PREFIX}lock-{self._scope.prefix.rstrip('.')}"
-        self._steps += [{"heal": "all"}, {"resume": "all"}, {"restart": "all"}]
+        self._steps.append({"calm": True})
         self._lock(path, "acquire", "holder", wait=True)
         for _ in range(3):
             jump = rng.choice(["12s", "19s", "25s"])
@@ -122,7 +116,7 @@ class _Traffic:
     def _send(self, request: Step, server: str) -> None:
         self._steps.append({"attempt": request, "via": server, "wait": False})
 
-    def chance(self, probability: float) -> bool:
+    def _chance(self, probability: float) -> bool:
         return self._rng.random() < probability
 
     def _member(self) -> str:

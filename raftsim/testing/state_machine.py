@@ -23,7 +23,7 @@ from raftsim.scenario import Head
 from raftsim.scenario.incomplete_machine import require_methods
 from raftsim.scenario.run_options import mutant_flag
 from raftsim.sim.disk import BYTES
-from raftsim.testing.client_traffic import open_session, with_client_traffic
+from raftsim.testing.client_traffic import open_session
 from raftsim.testing.cluster_settings import ClusterSettings, combined_head
 from raftsim.testing.command_coverage import CommandCoverage
 from raftsim.testing.derived_names import is_derived, is_unlisted
@@ -55,6 +55,7 @@ from raftsim.testing.hypothesis_versions import (
     lost_feature,
     require_minimum,
 )
+from raftsim.testing.plain_storms import generate_plain_storm
 from raftsim.testing.replica_invariants import require_not_false, watch_replicas
 from raftsim.testing.storms import KEYS, PREFIX, StormScope, generate_storm
 from raftsim.testing.strategies import fault_steps, membership_changes
@@ -95,9 +96,7 @@ def _storms(draw: st.DrawFn) -> list[Step]:
     test: ClusterStateMachine = draw(st.runner())
     room = (_STORM_STEPS // 2 if _has_own_data(type(test)) else _STORM_STEPS) - test._storm_step_count
     seed, scope = draw(st.integers(0, 2**20)), test._storm_scope()
-    steps = generate_storm(seed, scope)
-    if _is_plain(type(test)):
-        steps = with_client_traffic(steps, seed, scope, test._session)
+    steps = generate_plain_storm(seed, scope, test._session) if _is_plain(type(test)) else generate_storm(seed, scope)
     del steps[room:]
     # The shrinker deletes a step by setting its byte to zero. One draw costs much less than one for each step.
     kept = draw(st.binary(min_size=len(steps), max_size=len(steps)))

@@ -1,6 +1,6 @@
 """Varies the cluster of a property test that has no code of its own, as the swarm does.
 
-Timeouts and autopilot keep their defaults. The protocol's options only vary if no condition could observe them.
+Election timeouts and autopilot keep their defaults. Other options only vary if no condition could observe them.
 """
 
 from __future__ import annotations
@@ -21,13 +21,14 @@ _NEUTRAL_KEYS: Final = {
     "disks": {"form"},
     "settings": set(),
 }
-_OPTIONS_SHARE: Final = 0.4  # the fraction of variants that change one of the protocol's options
+_OPTIONS_SHARE: Final = 0.5  # the fraction of variants that change an option
 # Without both pre-vote and check-quorum, a removed server could keep the cluster from converging.
 _OPTIONS: Final[tuple[dict[str, dict[str, Any]], ...]] = (
     {"settings": {"lease_reads": True, "fast_failover": False, "max_clock_drift": 0.5}},  # the fastest clock's drift
     {"cluster": {"prevote": False}},
     {"cluster": {"check_quorum": False}},
     {"settings": {"fast_failover": False, "max_uncommitted_bytes": LOW_UNCOMMITTED_BYTES}},
+    {"settings": {"leader_wait": "400ms", "request_timeout": "400ms"}},  # An example is shorter than the defaults.
 )
 
 

@@ -1,13 +1,15 @@
-"""The requests that a property test adds to its storms reach the promises to clients."""
+"""A property test without code of its own reaches the promises to clients, and rare states of a change."""
 
 import gc
+from random import Random
 
 import pytest
 
 from raftsim.base.garbage_collection import rare_collections
 from raftsim.scenario import Cluster
 from raftsim.testing import ClusterStateMachine
-from raftsim.testing.client_traffic import with_client_traffic
+from raftsim.testing.plain_storms import generate_plain_storm
+from raftsim.testing.stalled_operations import interrupted_change
 from raftsim.testing.storms import generate_storm
 from raftsim.testing.varied_setup import varied_head
 
@@ -19,8 +21,7 @@ def started(seed, **attributes):
 
 
 def storm(state, seed):
-    scope = state._storm_scope()
-    return with_client_traffic(generate_storm(seed, scope), seed, scope, state._session)
+    return generate_plain_storm(seed, state._storm_scope(), state._session)
 
 
 @pytest.mark.parametrize(
@@ -89,3 +90,21 @@ def test_unfinished_backup_is_discarded_quietly():
         cluster.attempt({"operator": {"get": "/v1/operator/snapshot"}}, wait=False)
     del cluster
     gc.collect()
+
+
+def test_interrupted_changes_reach_rollbacks_and_joint_elections():
+    missing = {"rollback", "election"}
+    for seed in range(30):
+        state = started(seed)
+        world = state.cluster._context.fault_table.world
+
+        def on_role(event, world=world):
+            if event.subject.role == "leader" and world.hosts[event.node].node.raft.config.joint:
+                missing.discard("election")
+
+        world.listeners["rollback"].append(lambda _: missing.discard("rollback"))
+        world.listeners["role"].append(on_role)
+        state.inject_storm(interrupted_change(Random(seed), state._storm_scope()))
+        if not missing:
+            break
+    assert not missing
