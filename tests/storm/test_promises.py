@@ -8,8 +8,9 @@ from raftsim.check.violation import InvariantViolated
 from raftsim.machine.session_table import Session
 from raftsim.machine.sessions import register_command, session_command
 from raftsim.raft.settings import Settings
+from raftsim.server.membership_requests import MembershipRequests
 from raftsim.server.read_requests import ReadRequests
-from raftsim.server.requests import BUSY, Command, Query
+from raftsim.server.requests import BUSY, Command, Query, TransferLeadership
 
 
 def retry_in_session(world, server):
@@ -67,3 +68,10 @@ def test_confirmed_read_must_be_served(monkeypatch):
     world, _, follower = checked_cluster(0)
     with pytest.raises(InvariantViolated, match=r"prompt responses.*has applied the read index"):
         world.request(follower, get("key"))
+
+
+def test_finished_transfer_must_get_its_response(monkeypatch):
+    monkeypatch.setattr(MembershipRequests, "_finish_transfer", lambda *_: None)
+    world, leader, _ = checked_cluster(0)
+    with pytest.raises(InvariantViolated, match=r"prompt responses.*the transfer has ended"):
+        world.request(leader, TransferLeadership())

@@ -72,7 +72,7 @@ class _Recorder:
         options = {"via": server, "wait": False}
         if isinstance(request, Command):
             self._add({"put": 1, **options})
-        elif isinstance(request, Query):
+        elif isinstance(request, Query) and not request.stale:
             self._add({"get": {"count": 1, "every": "1s"}, **options})
         elif isinstance(request, TransferLeadership):
             self._add({"transfer": name_of(request.id) if request.id else "follower", **options})

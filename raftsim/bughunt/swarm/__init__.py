@@ -9,6 +9,7 @@
 - `storm.py`: declares and runs the actions of the storm
 - `closing_phases.py`: declares and runs the actions that follow it, and repairs the cluster
 - `lock_clients.py`, `backups.py`, and `autopilot_checks.py`: locks, restores, and autopilot, with their checks
+- `readers.py`: blocking queries and stale reads on every server
 - `losses.py`: permanent crashes and lost disks, and how many of them the cluster must tolerate
 - `change_faults.py`: faults in the middle of a membership change
 - `blocks.py`: whether a membership change has blocked the cluster, and whether the leader could have avoided that

@@ -1,4 +1,7 @@
-"""Clients that compete for one variable lock, and the checks that it's exclusive and that it expires."""
+"""Clients that compete for one variable lock, and the checks that it's exclusive and that it expires.
+
+`ClientRules` also compares each of a leader's decisions with what these clients were promised.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +25,7 @@ PATH: Final = "lock"
 LEASE_S: Final = 2 * MIN_TTL_NS / 1e9  # A lease is lost after twice its TTL.
 LOCK_DELAY_NS: Final = 10**8
 RETRY_S: Final = 1.0  # between renewals, and between attempts
+_LATENESS_S: Final = (-0.5, 0.05, 0.05)  # of a holder's last renewal
 
 
 @dataclass(slots=True)
@@ -104,10 +108,19 @@ class LockClients:
         world = self._world
         server = holder.rng.choice(world.names)
         if not is_done:
-            world.submit(server, RenewLock(NAMESPACE, PATH, holder.id), partial(self._on_renewal, holder, world.now))
+            self._renew(holder, server)
             self._schedule(holder)
         elif holder.releases:
             self._release(holder, server)
+        else:  # Like a paused process, it renews once more, just before or just after its lease ends.
+            expires_at = holder.valid_until - self._lease_s + LEASE_S
+            delay_s = expires_at + holder.rng.choice(_LATENESS_S) - world.now
+            world.after(max(delay_s, 0.0), partial(self._renew, holder, server))
+
+    def _renew(self, holder: _Holder, server: str) -> None:
+        if not self._stopped:
+            renewal = RenewLock(NAMESPACE, PATH, holder.id)
+            self._world.submit(server, renewal, partial(self._on_renewal, holder, self._world.now))
 
     def _on_renewal(self, holder: _Holder, sent: float, outcome: Outcome) -> None:
         if _succeeded(outcome) and self._world.now < holder.valid_until:

@@ -21,6 +21,7 @@ from raftsim.bughunt.swarm.closing_phases import ClosingPhases
 from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.plan_generator import generate
 from raftsim.bughunt.swarm.plan_validation import validate
+from raftsim.bughunt.swarm.readers import Readers
 from raftsim.bughunt.swarm.storm import Storm
 from raftsim.check import UNKNOWN, Map, linearizable
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, freshness, lost_writes
@@ -34,6 +35,7 @@ from raftsim.storm.autopilot_rules import AutopilotRules
 from raftsim.storm.fault_mix import FaultMix
 from raftsim.storm.leader_rules import LeaderRules
 from raftsim.storm.milestones import COUNTED
+from raftsim.storm.promises.client_rules import ClientRules
 from raftsim.storm.run_setup import Setup
 from raftsim.storm.storage_rules import StorageRules
 from raftsim.trace.event_json import plain
@@ -213,10 +215,13 @@ class Execution:
         self._rules = [
             LeaderRules(self.world, self._storm.losses.history),
             StorageRules(self.world),
+            ClientRules(self.world),
         ]
         if self.setup.autopilot:
             self._rules.append(AutopilotRules(self.world))
         self.clients = Clients(self.world, self.setup.load, plan.seed, samples=self.world.samples)
+        if self.setup.clients and self.world.samples is None:
+            Readers(self.world, self.setup.load.mix.names(), plan.storm_s)
         self.checked: dict[str, int] = {}  # see Recording
 
     def result(self) -> RunResult:

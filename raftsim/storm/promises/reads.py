@@ -49,6 +49,8 @@ class Reads(Promises):
             self._check_linearizable(received)
         elif not is_blocking and not isinstance(request, ReadMembership):
             self._check_stale(received)
+        if isinstance(request, ReadState):
+            self._check_backup(received, outcome.value.meta.index - received.node.continuity.offset)
         if is_blocking:
             self._check_wait(received, outcome.value["index"])
 
@@ -66,6 +68,11 @@ class Reads(Promises):
         if applied < earlier:
             problem = f"served {_NOUNS[type(received.request)]} from its state at index {applied}"
             self._report(STALE_READS, received.server, f"{problem}, but had applied index {earlier} before its restart")
+
+    def _check_backup(self, received: Received, index: int) -> None:
+        if index != received.node.applied_index:
+            problem = f"labeled a backup with index {index}, but its state is at index {received.node.applied_index}"
+            self._report(LINEARIZABLE, received.server, problem)
 
     def _check_wait(self, received: Received, index: int) -> None:
         query, node = received.request, received.node

@@ -11,8 +11,18 @@ from math import inf
 from typing import Final
 
 from raftsim.raft.roles import LEADER
-from raftsim.server.pending_requests import ASKED, CONFIRMED, PROPOSED, QUEUED, READING, WAITING, WATCHING, Job
-from raftsim.server.requests import BUSY, OK, STOPPED, Command, Outcome, Query
+from raftsim.server.pending_requests import (
+    ASKED,
+    CONFIRMED,
+    HANDING_OVER,
+    PROPOSED,
+    QUEUED,
+    READING,
+    WAITING,
+    WATCHING,
+    Job,
+)
+from raftsim.server.requests import BUSY, OK, STOPPED, Command, Outcome, Query, TransferLeadership
 from raftsim.sim.world import World
 from raftsim.storm.promises.check_names import PROMPT_RESPONSES, WATCHES
 from raftsim.storm.promises.received import Promises, Received, Report, quoted_command
@@ -64,6 +74,10 @@ class Waiting(Promises):
         raft = node.raft
         if stage in _LEADER_STAGES:
             return "" if raft.role == LEADER else "it's no longer the leader"
+        if stage == HANDING_OVER:
+            return "" if raft.transfer_target is not None else "the transfer has ended"
+        if stage == WAITING and raft.role == LEADER and isinstance(received.request, TransferLeadership):
+            return "it's the leader"
         if stage == ASKED:
             return "" if job.leader == raft.leader else "the server that it asked is no longer its leader"
         if stage == WAITING and raft.role != LEADER:

@@ -32,7 +32,11 @@ FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't
     ("answer-by-index", {"durability"}, 1),
     ("append-without-sync", {"restored as written", "convergence"}, 0),
     ("min-quorum-ignored", {"quorum margin"}, 98),
-    ("retry-applied-twice", {"no phantoms", "exactly once", "linearizability", "fresh reads"}, 8),
+    (
+        "retry-applied-twice",
+        {"no phantoms", "exactly once", "linearizability", "fresh reads", "applied at most once"},
+        8,
+    ),
 ]
 
 
