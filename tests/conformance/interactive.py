@@ -75,6 +75,9 @@ class Commands:
     def isolate(self, name):
         command("cluster", "node", "isolate", name)
 
+    def partition(self, *groups):
+        command("cluster", "partition", *map(",".join, groups))
+
     def heal(self):
         command("cluster", "heal")
 
@@ -116,6 +119,7 @@ class Dashboard(Commands):
     """Presses keys. Like a user, it runs a command to read, to select a follower, or to start a new server."""
 
     errors = (CommandFailed, NotApplicable)
+    partition = None
 
     def __init__(self, directory):
         super().__init__(directory)

@@ -54,8 +54,8 @@ def can_write(cluster, expected):
 
 
 def observe_faults(cluster, table):
-    if hasattr(cluster, "partition"):
-        yield "`partition` with a single group", acceptance(cluster, cluster.partition, sorted(SERVERS))
+    if getattr(cluster, "partition", None):
+        yield "`partition` with one group of all servers", acceptance(cluster, cluster.partition, sorted(SERVERS))
 
     first, second = sorted(SERVERS - {cluster.leader()})
     cluster.isolate(first)

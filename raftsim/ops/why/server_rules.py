@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from raftsim.ops.why import repair_steps, status_rules
 from raftsim.ops.why.broken_links import cut_off_servers, has_blocked_port, is_deadlocked_pair
 from raftsim.ops.why.case import Case
+from raftsim.ops.why.commands import cluster_command
 from raftsim.ops.why.evidence import evidence_about
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
 from raftsim.ops.why.removal_rules import removed_servers
@@ -51,8 +52,11 @@ def _down(server: Server, case: Case) -> _Problem:
 
 def _paused(server: Server, case: Case) -> _Problem:
     steps = (repair_steps.resume(server, case),)
-    if server.process:
+    if server.process and server.process.paused:
         return _Problem(Cause.PAUSED, Confidence.PROVEN, "is paused", steps)
+    if server.process:
+        command = cluster_command(server.process, "node", "restart", server.process.name)
+        return _Problem(Cause.PAUSED, Confidence.LIKELY, "is hung", (Step(f"Restart {case.name(server)}", command),))
     remark = _membership_remark(server, case)
     if server.port is None:  # a server that's waiting for a quorum at startup can also leave its API silent
         return _Problem(Cause.UNREACHABLE, Confidence.SYMPTOM, f"is paused, hung, or still starting{remark}", steps)
