@@ -243,6 +243,14 @@ def test_local_cluster_advice_uses_cluster_commands(faults: tuple[str, str], exp
     assert printed == [command if command == GUIDE else f"raftsim cluster {command} -name=x" for command in expected]
 
 
+def test_hung_local_server_is_restarted_because_it_cannot_be_resumed() -> None:
+    world = running_cluster(3)
+    world.pause("n2")
+    survey = survey_of(world, "n1", "local")
+    survey = replace(survey, processes=tuple(replace(process, paused=False) for process in survey.processes))
+    assert commands(diagnose(survey)) == ["raftsim cluster node restart n2 -name=x"]
+
+
 def test_constrained_election_reports_missing_entries() -> None:
     """The only server that reaches a majority lacks entries, and the servers that have them reach no others."""
     world = running_cluster(5)
