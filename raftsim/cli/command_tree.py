@@ -46,7 +46,7 @@ COMMANDS = {
         "twin": "Model an existing cluster as a scenario",
     },
     "Inspect runs:": {
-        "ui": "Learn Raft in your browser, or view a recorded run",
+        "ui": "Watch a cluster or a recorded run, or learn Raft",
         "site": "Export the web UI as a static site",
         "explain": "Find the cause of an outage in server logs or a trace",
         "replay": "Verify that a recorded trace is reproducible",

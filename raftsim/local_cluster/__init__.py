@@ -18,7 +18,8 @@
 - `link_fault_groups.py`: groups link faults into isolated servers and partitions
 - `merged_events.py`: all servers' events merged into one live trace
 - `action_log.py` and `history.py`: the cluster's history
-- `supervise.py`: keeps a foreground cluster running
+- `attachment.py` and `live_view.py`: follow a cluster that other processes change, and link to its web UI
+- `supervise.py`: reports a cluster's changes in the foreground
 - `state_dir.py` and `select_cluster.py`: where clusters are stored, and which one a command acts on
 - `shell_address.py`: which clusters a variable such as NOMAD_ADDR points to
 - `errors.py` and `port_conflicts.py`: `ClusterError`, and advice for when a port is in use

@@ -8,6 +8,7 @@
     DIRECTORY/tls/              certificates, if TLS is enabled
     DIRECTORY/token             the owner token, if ACLs are enabled (see credentials.py)
     DIRECTORY/gossip-key        the key that servers use to authenticate each other
+    DIRECTORY/live-view         what the servers' status pages link to (see live_view.py)
     DIRECTORY/requests/NODE     asks the owner to restart a node, since only the owner's children exit with it
     DIRECTORY/NODE/             see local_node.py
 
@@ -41,6 +42,7 @@ from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
 from raftsim.local_cluster.errors import ClusterError, NoCluster
 from raftsim.local_cluster.history import was_member
+from raftsim.local_cluster.live_view import live_view_path
 from raftsim.local_cluster.local_node import ClusterNode, faults_file_of, read_process
 from raftsim.local_cluster.log_corruption import corrupt_offsets
 from raftsim.local_cluster.membership import selectable, with_membership
@@ -93,7 +95,7 @@ class LocalCluster:
         self.nodes: dict[str, ClusterNode] = {
             node.name: self._make_node(node, directory / node.name) for node in plan.nodes
         }
-        self._tied = tied
+        self.is_tied = tied
         self._certificates = Certificates(directory) if plan.spec.tls else None
         # Reading the history is too slow for every poll, and the result only changes with the configuration.
         self._was_member = lru_cache(MAX_SERVERS)(lambda name, index: was_member(directory, self.plan, name, index))
@@ -147,9 +149,18 @@ class LocalCluster:
         """Open the cluster in `directory`, whether or not it's running."""
         return cls(directory, load_plan(directory), tied=False, adapter_of=adapter_of)
 
+    def adopt(self, plan: Plan) -> None:
+        """Switch to a plan in which another process has added or moved nodes. Other threads may be using `nodes`."""
+        self.plan = plan
+        for node_plan in plan.nodes:
+            if node_plan.name in self.nodes:
+                self.nodes[node_plan.name].plan = node_plan
+            else:
+                self.nodes = {**self.nodes, node_plan.name: self._make_node(node_plan, self.directory / node_plan.name)}
+
     def owner(self) -> ProcessId | None:
         """Return the process that the nodes are tied to, if it's running and isn't the current process."""
-        return None if self._tied else owner_of(self.directory)
+        return None if self.is_tied else owner_of(self.directory)
 
     def keep(self) -> None:
         """Take over the cluster of a killed owner, so that the next demo or drill doesn't delete it."""
@@ -175,6 +186,12 @@ class LocalCluster:
         names = [node.plan.name for node in dead]
         self._log_action(action_log.START, *names)
         return names
+
+    def start_stopped(self, skip: Collection[str] = ()) -> list[str]:
+        """Like `start`, but if another process owns the cluster, ask it to restart the nodes."""
+        if not self.owner():
+            return self.start(skip)
+        return [self.restart(name) for name, node in self.nodes.items() if node.state() == DEAD and name not in skip]
 
     def _has_finished_discovery(self) -> bool:
         """Return whether every initial server has its initial configuration, or one of them has stopped running."""
@@ -384,7 +401,9 @@ class LocalCluster:
             time.sleep(_POLL_S)
 
     def serve_requests(self) -> None:
-        """Handle restart requests from other processes. The owner calls this periodically."""
+        """Handle restart requests from other processes. The owner calls this periodically, and only it can."""
+        if not self.is_tied:
+            return
         for name in sorted(self.nodes):
             request = self._request_path(name)
             if request.exists():
@@ -397,15 +416,6 @@ class LocalCluster:
         """Log an action. `raftsim record` turns this log into a scenario."""
         for name in names:
             action_log.note(self.directory, action_log.Action(time.time(), what, name))
-
-    def link_live_view(self, url: str) -> None:
-        """Make the status page of every server, including servers that start later, link to this URL."""
-        with suppress(OSError):  # the cluster works without the link
-            self._live_view_path.write_text(url)
-
-    @property
-    def _live_view_path(self) -> Path:
-        return self.directory.absolute() / "live-view"
 
     def _log_node_action(self, what: str, node: ClusterNode) -> str:
         """Log an action on one node and return the node's name."""
@@ -421,8 +431,7 @@ class LocalCluster:
             config["tls"] = self._certificates.agent_block()
         if self.credentials.token:
             config["raftsim"]["owner"] = digest(self.credentials.token)
-        if self._tied or self.owner():
-            config["raftsim"]["live_view_file"] = str(self._live_view_path)
+        config["raftsim"]["live_view_file"] = str(live_view_path(self.directory))
         key = read_secret(self.directory / GOSSIP_KEY)
         if key and "encrypt" not in config["server"]:
             config["server"]["encrypt"] = key
@@ -526,7 +535,7 @@ class LocalCluster:
                 node.kill()
 
     def _require_unowned(self) -> None:
-        if not self._tied:
+        if not self.is_tied:
             require_unowned(self.directory)
 
     @contextmanager

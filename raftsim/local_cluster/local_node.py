@@ -268,10 +268,11 @@ class ClusterNode:
         return exited
 
     def describe_exit(self) -> str:
-        """Briefly describe how the process started by this object exited, giving its exit code or signal."""
-        code = self._child.poll() if self._child else None
+        """Briefly describe how the last process exited. Only the process that started it knows its exit code."""
+        process = self.process()
+        code = self._child.poll() if self._child and process and process.pid == self._child.pid else None
         if code is None:
-            return "exited"
+            return self.stop_reason() or "exited"
         if code < 0:
             return f"killed by {signal.Signals(-code).name}"
         return f"exit {code}: {self.failure()}"

@@ -40,6 +40,7 @@ BACKLOG_LATENCY_S: Final = 0.005  # response time below which the server is assu
 IDLE_POLL_S: Final = 1.0
 READ_TIMEOUT_S: Final = 40.0  # a server sends a keepalive at least every 15 s
 _NEWS_KINDS: Final = (None, ROLE, CONFIG, COMMIT)  # None stands for a message that contains a server's full state
+_LEAD_S: Final = 0.001  # If a trace starts after 0, the web UI labels its opening events "before".
 _MAX_LINE_BYTES: Final = 64 << 20
 _READ_BYTES: Final = 1 << 20
 _MAX_ROLE_REPORTS: Final = 1000
@@ -105,20 +106,26 @@ class MergedEvents:
         return WINDOW_S if self._buffer.followed else IDLE_WINDOW_S
 
     def _collect(self) -> None:
-        merge = Merge(time.time())
+        began = time.time()
+        merge = Merge(began - _LEAD_S)
+        # A server that started long ago reports its state as if it had just started. That state opens the trace.
+        older = {node.plan.name for node in self._initial_nodes if not self._cluster.is_tied and node.state() != DEAD}
         watchers: dict[str, _ProcessWatcher] = {}
         threading.Thread(target=self._watch_faults, daemon=True).start()
         while not self._stopped.wait(self._window_s):
             for name, node in list(self._cluster.nodes.items()):
                 # A newly added node is down at first, so wait for it to start.
                 if name not in watchers and (node in self._initial_nodes or node.state() != DEAD):
-                    watchers[name] = _ProcessWatcher(node)
+                    watchers[name] = _ProcessWatcher(node, began if node in self._initial_nodes else time.time())
                     listen = self._poll if isinstance(node, ProductNode) else self._listen
                     threading.Thread(target=listen, args=(node,), daemon=True).start()
             while not self._received.empty():  # this thread is the only consumer
                 name, message = self._received.get()
                 if "events" in message:
                     merge.begin(name)
+                    if name in older:
+                        older.remove(name)
+                        message["events"] = [{**record, "time": began} for record in message["events"]]
                 for record in message.get("events", [message]):
                     if self._without_secrets is not None:
                         record["fields"] = self._without_secrets(record["fields"])
@@ -225,10 +232,10 @@ class _ProcessWatcher:
     last event if that's later. It's reported one poll later, once that event has arrived.
     """
 
-    def __init__(self, node: ClusterNode) -> None:
+    def __init__(self, node: ClusterNode, since_s: float) -> None:
         self._node = node
         self._state = RUNNING
-        self._polled_s = time.time()
+        self._polled_s = since_s
         # The earliest and latest possible times of a crash that hasn't been reported yet.
         self._pending_crash: tuple[float, float] | None = None
         self._last_s = 0.0  # the time of the server's last event

@@ -15,6 +15,7 @@ from raftsim.local_cluster.membership import current_configuration
 from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, REPORT_DELAY_S, RoleReport
 from raftsim.local_cluster.product_node import Member
 from raftsim.raft.roles import FOLLOWER, LEADER
+from raftsim.server.status_types import ConfigurationStatus
 
 QUIET_S: Final = 3.0
 SETTLE_S: Final = REPORT_DELAY_S + IDLE_WINDOW_S  # how long to wait for other servers' earlier reports
@@ -28,13 +29,14 @@ class Change(NamedTuple):
     server: str
     label: str
     detail: str = ""
+    term: int = 0  # only set for a role
 
 
 class StatusChanges:
     """Track changes to a cluster's status, starting from `first`, which the caller has already printed.
 
     An election can finish between two queries, so role changes come from `take_roles` if the servers report them.
-    `statuses`, `members`, and `link_faults` hold the latest known state.
+    `statuses`, `members`, and `link_faults` hold the latest known state. Without `first`, the cluster must be new.
     """
 
     def __init__(
@@ -50,11 +52,14 @@ class StatusChanges:
         self._roles = {status.name: (status.raft["role"], status.term) for status in first if status.raft}
         self._pending_roles: list[RoleReport] = []
         self._queried_at = 0.0
-        self._links: LinkFaults = {}
+        self._links: LinkFaults = link_faults(cluster) if first else {}
         self._next_query_s = 0.0
         self.statuses = first
         self.members = [Member(node.id, node.rpc_address, voter=True) for node in cluster.plan.nodes]
-        self.link_faults: list[LinkFaultGroup] = []
+        self._are_members_confirmed = True
+        if first:
+            self._guess_members()
+        self.link_faults = group_link_faults(self._links, [status.name for status in first])
 
     def changes(self, *, news: bool = True) -> list[Change]:
         """Return the changes since the last call, with causes before their effects.
@@ -160,15 +165,26 @@ class StatusChanges:
             detail += f"  commit {raft['commit_index']}"
         elif report.role == FOLLOWER and report.leader:
             detail += f"  leader {self._names.get(report.leader, report.leader)}"
-        yield Change(report.server, report.role.upper(), detail)
+        yield Change(report.server, report.role.upper(), detail, report.term)
+
+    def _guess_members(self) -> None:
+        """Adopt the committed configuration, or else the newest one that any server reports."""
+        committed = current_configuration(self.statuses)
+        reported = (status.raft["configuration"] for status in self.statuses if status.raft)
+        configuration = committed or max(reported, key=lambda configuration: configuration["index"], default=None)
+        self.members = _members_of(configuration) if configuration else []
+        self._are_members_confirmed = committed is not None
 
     def _membership(self) -> Iterator[Change]:
+        if not self._are_members_confirmed:  # A difference from a guess isn't a change.
+            self._guess_members()
+            return
         configuration = current_configuration(self.statuses)
         if configuration is None:
             return
         was_voter = {member.id: member.voter for member in self.members}
         servers = configuration["servers"]
-        self.members = [Member(server["id"], server["address"], server["voter"]) for server in servers]
+        self.members = _members_of(configuration)
         is_voter = {member.id: member.voter for member in self.members}
         size = "the cluster has 1 server" if len(servers) == 1 else f"the cluster has {len(servers)} servers"
         for id in sorted(was_voter.keys() | is_voter.keys()):
@@ -179,6 +195,10 @@ class StatusChanges:
                 yield Change(name, "ADDED", size)
             elif is_voter[id] != was_voter[id]:
                 yield Change(name, "PROMOTED", "to voter") if is_voter[id] else Change(name, "DEMOTED", "to non-voter")
+
+
+def _members_of(configuration: ConfigurationStatus) -> list[Member]:
+    return [Member(server["id"], server["address"], server["voter"]) for server in configuration["servers"]]
 
 
 def describe_links(group: LinkFaultGroup) -> str:

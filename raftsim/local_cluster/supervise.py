@@ -1,4 +1,4 @@
-"""Supervise a cluster that runs in the foreground, as in `raftsim demo`."""
+"""Watch a cluster in the foreground, as `raftsim demo -plain` does."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from typing import Final, NoReturn
 
 from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.base import system
+from raftsim.local_cluster.attachment import Attachment
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.merged_events import MergedEvents
@@ -26,26 +27,27 @@ def watch_changes(cluster: LocalCluster, events: MergedEvents, first: Sequence[N
 
 
 def supervise(
-    cluster: LocalCluster,
+    attachment: Attachment,
     watcher: StatusChanges,
     news: Event,
     report: Callable[[Change], None],
     signals: DeferredSignals,
 ) -> NoReturn:
-    """Report each status change and serve the requests of `raftsim cluster`, until interrupted.
+    """Report each status change and serve the requests of `raftsim cluster`, until interrupted or destroyed.
 
     The caller sets `news` when a server has a new event, which triggers an immediate poll of a quiet cluster.
     """
     last_active_s = time.monotonic()
     while True:
         signals.check()
+        attachment.catch_up()
         has_news = news.is_set()
         if has_news:
             news.clear()
         changes = watcher.changes(news=has_news)
         for change in changes:
             report(change)
-        cluster.serve_requests()
+        attachment.cluster.serve_requests()
         if has_news or changes:
             last_active_s = time.monotonic()
         if time.monotonic() - last_active_s < _QUIET_AFTER_S:

@@ -15,6 +15,7 @@ from raftsim.cli.dashboard.actions import Actions, NotApplicable
 from raftsim.cli.dashboard.cluster_feed import ClusterFeed
 from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.main import main
+from raftsim.local_cluster.attachment import Attachment
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.testing import RaftsimCluster
@@ -123,11 +124,8 @@ class Dashboard(Commands):
 
     def __init__(self, directory):
         super().__init__(directory)
-        self._open()
-
-    def _open(self):
         cluster = LocalCluster.open(self._directory)
-        self._feed = ClusterFeed(cluster, MergedEvents(cluster))
+        self._feed = ClusterFeed(Attachment(cluster, ""), MergedEvents(cluster))
         self._actions = Actions(cluster)
 
     def _press(self, key, cursor=""):
@@ -157,7 +155,6 @@ class Dashboard(Commands):
     def add(self):
         assert self._press(Key.ADD) == "refused"
         command("cluster", "node", "add")
-        self._open()
         return self._press(Key.ADD, "n4")
 
     def promote(self, name):

@@ -195,3 +195,15 @@ def test_partially_applied_fault_is_reported_once(tmp_path: Path, monkeypatch: p
     observations = iter([cuts("12"), cuts("12", "13"), cuts("12", "13")])
     monkeypatch.setattr("raftsim.local_cluster.status_changes.link_faults", lambda _: next(observations))
     assert lines(watcher) == ["n1  ISOLATED  all peer links cut"]
+
+
+@pytest.mark.parametrize("first_process", [RUNNING, DEAD])
+def test_removal_before_watching_is_not_reported(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, first_process: str
+) -> None:
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=2))
+    removed = status("n2", process=DEAD)
+    monkeypatch.setattr(cluster, "status", lambda: [status("n1", "leader", ids=IDS[:1]), removed])
+    watcher = StatusChanges(cluster, [status("n1", "leader", process=first_process, ids=IDS[:1]), removed])
+    assert not [line for line in lines(watcher) if "REMOVED" in line]
+    assert [member.id for member in watcher.members] == [IDS[0]]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from raftsim.agent.process import DEAD, PAUSED, RUNNING
+from raftsim.agent.process import PAUSED, RUNNING
 from raftsim.base.errors import Failure
 from raftsim.base.phrases import counted
 from raftsim.cli.arguments.cluster_machine import custom_machine_settings
@@ -15,11 +15,13 @@ from raftsim.cli.commands.cluster_shared import (
     warn_of_unfinished_recovery,
 )
 from raftsim.cli.printing.cluster_notices import advise, show_selection
-from raftsim.cli.printing.cluster_output import cluster_command, export_line
+from raftsim.cli.printing.cluster_output import cluster_command, export_line, name_options
 from raftsim.cli.printing.results import command_line, suggestion
+from raftsim.cli.printing.tables import show_hint
 from raftsim.cli.printing.terminal import Style, show, styled
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.live_view import link_live_view
 from raftsim.local_cluster.replaced_servers import replaced_servers
 from raftsim.local_cluster.select_cluster import Purpose, select_name
 from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_names
@@ -101,6 +103,9 @@ def start(*, name: str | None, **settings: Any) -> None:
     print(command_line(export_line(local.environment(leader.http_address)), indent=""))
     if is_new and local.plan.spec.acl:
         print(suggestion("==> ACLs are enabled. To create the initial token, run", "raftsim acl bootstrap"))
+    if is_new:
+        attach = " ".join(["raftsim ui -attach", *name_options(local.directory)])
+        show_hint(f"to open the dashboard and the web UI, run:\n    {attach}")
 
 
 def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalCluster, bool]:
@@ -109,7 +114,9 @@ def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalClu
     Raises Failure if the cluster already exists with different options.
     """
     if not directory.exists():
-        return LocalCluster.create(directory, ClusterSpec(**settings, faults=True)), True
+        local = LocalCluster.create(directory, ClusterSpec(**settings, faults=True))
+        link_live_view(directory)
+        return local, True
     local = LocalCluster.open(directory, adapter_of=adapter_of)
     if changed := [key for key, value in settings.items() if getattr(local.plan.spec, key) != value]:
         flags = ["-machine" if key == "config" else f"-{key.replace('_', '-')}" for key in changed]
@@ -126,10 +133,7 @@ def _start_servers(local: LocalCluster) -> list[str]:
     for name in replaced:
         command = cluster_command(local.directory, "node start", name)
         advise(f"{name} stays down, because it was replaced. To start it anyway, run", command)
-    if not local.owner():
-        return local.start(skip=replaced)
-    # The process that owns the cluster is responsible for restarting its servers.
-    return [local.restart(name) for name, node in local.nodes.items() if node.state() == DEAD and name not in replaced]
+    return local.start_stopped(skip=replaced)
 
 
 def _start_summary(local: LocalCluster, started: int) -> str:

@@ -1,4 +1,4 @@
-"""The full-screen dashboard of `raftsim demo`.
+"""The full-screen dashboard of `raftsim demo` and `raftsim ui -attach`.
 
 - `app.py`: the main loop, which reads keys and draws frames
 - `full_screen.py` and `keyboard.py`: take over the terminal, always restore it, and decode its input

@@ -48,6 +48,10 @@ class ActionRunner:
             self._latest += 1
             self._feed.in_background(partial(self._run, key, cursor, self._latest))
 
+    def is_restarting(self) -> bool:
+        with self._lock:
+            return any(key is Key.RESTART for key, _ in self._pending.elements())
+
     def note(self, message: str) -> None:
         with self._lock:
             self.report = Report(message)

@@ -21,6 +21,7 @@ from raftsim.local_cluster.errors import ClusterError, FaultRejected
 from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import FAILURES, ApiRequest, ProductNode
+from raftsim.local_cluster.replaced_servers import replaced_servers
 from raftsim.products.programs import adapter_of
 
 WRITTEN_KEY: Final = "demo"
@@ -79,7 +80,7 @@ class Actions:
 
     def _isolate(self, view: ClusterView) -> Action:
         if len(view.servers) == 1:
-            raise NotApplicable("A single server has no peers to be isolated from. Start the demo with -nodes=3.")
+            raise NotApplicable("A single server has no peers to be isolated from. Start a cluster with -nodes=3.")
         server = view.selected or _leader(view, "There's no leader to isolate.")
         name = server.name
         if server.is_isolated:
@@ -93,6 +94,8 @@ class Actions:
     def _restart(self, view: ClusterView) -> Action:
         if not view.selected and not view.stopped:
             raise NotApplicable("Every server is already running. Select one with the arrow keys to restart it.")
+        if view.is_stopped and not view.selected and len(view.servers) > 1:
+            return Action("Start the cluster", cluster_command(self._cluster, "start"), self._start_cluster)
         server = view.selected or view.stopped[0]
         name = server.name
 
@@ -104,15 +107,26 @@ class Actions:
             return self._on_cluster(f"Resume {name}", ("node resume", name), resume)
 
         def restart() -> Result:
-            # A server exits with the thread that started it, so send the demo a request as `raftsim cluster` does.
             try:
-                LocalFaults(LocalCluster.open(self._cluster.directory, adapter_of=adapter_of)).restart(name)
+                LocalFaults(self._reopened()).restart(name)
             except ClusterError as error:
                 stayed_down = server.role == DOWN and self._cluster.nodes[name].state() == DEAD
                 return Result(Outcome.REFUSED if stayed_down else Outcome.UNKNOWN, str(error))
             return Result(Outcome.OK, f"Restarted {name}")
 
         return Action(f"Restart {name}", cluster_command(self._cluster, "node restart", name), restart)
+
+    def _start_cluster(self) -> Result:
+        try:
+            cluster = self._reopened()
+            started = cluster.start_stopped(skip=replaced_servers(cluster))
+        except ClusterError as error:
+            return Result(Outcome.UNKNOWN, str(error))
+        return Result(Outcome.OK, f"Started {', '.join(started) or 'no servers'}")
+
+    def _reopened(self) -> LocalCluster:
+        """Open the cluster as `raftsim cluster` does, because a tied server exits with the thread that started it."""
+        return LocalCluster.open(self._cluster.directory, adapter_of=adapter_of)
 
     def _heal(self, view: ClusterView) -> Action:
         if not view.link_faults:

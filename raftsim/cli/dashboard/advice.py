@@ -23,6 +23,10 @@ class Health(NamedTuple):
 def health(view: ClusterView) -> Health:
     """Return the status line. The cluster is healthy only if every voter follows the leader and there's no fault."""
     total = view.voter_count
+    if view.is_stopped:
+        return Health("Stopped", "no server is running", Style.BAD)
+    if not total:
+        return Health("Unknown", "no server has reported the cluster's members", Style.WARNING)
     is_certain = all(server.role != UNREACHABLE for server in view.voters)
     up = f"{view.voters_up}/{total} servers {'up' if is_certain else 'reachable'}"
     if view.leader is None:
@@ -33,7 +37,7 @@ def health(view: ClusterView) -> Health:
     if connected < view.quorum:
         details = f"leader {name} reaches {connected}/{total} servers, {view.quorum} required"
         return Health("No quorum", details, Style.BAD)
-    spare = connected - view.quorum
+    spare = view.spare_voters
     tolerance = f"tolerates {counted(spare, 'failure')}" if spare else "no fault tolerance"
     count = up if connected == view.voters_up else f"{connected}/{total} connected"
     if connected == total and not view.faults:
@@ -43,19 +47,26 @@ def health(view: ClusterView) -> Health:
     return Health("Degraded", f"leader {name}, {count}, {tolerance}", Style.WARNING)
 
 
-def next_step(view: ClusterView, spec: ClusterSpec, succeeded: Collection[Key]) -> str:
-    """Return a hint that fits the cluster's state. Keys appear in brackets."""
+def next_step(view: ClusterView, spec: ClusterSpec, succeeded: Collection[Key], heal_all: str) -> str:
+    """Return a hint that fits the cluster's state. Keys appear in brackets, and never end the quorum.
+
+    `heal_all` is the command that clears every fault.
+    """
     if view.selected:
-        return _selection_keys(view.selected, spec)
+        return _selection_keys(view, view.selected, spec)
+    if view.is_stopped:
+        return "Press [r] to start the cluster."
     if view.leader is None or view.voters_with_leader < view.quorum:
         return _restore_leader(view)
-    return _repair(view, view.leader, spec) or _break_something(view, view.leader, spec, succeeded)
+    return _repair(view, view.leader, spec, heal_all) or _break_something(view, view.leader, spec, succeeded)
 
 
-def _selection_keys(server: ServerView, spec: ClusterSpec) -> str:
+def _selection_keys(view: ClusterView, server: ServerView, spec: ClusterSpec) -> str:
+    if view.spare_voters == 0 and server.is_with_leader and server in view.voters:
+        return f"The quorum needs {server.name}, so writes stop if you kill or isolate it. Esc deselects."
     applies = {
         "[k] kill": server.role != DOWN,
-        "[i] isolate": server.is_responding and not server.is_isolated and spec.nodes > 1,
+        "[i] isolate": server.is_responding and not server.is_isolated and len(view.servers) > 1,
         "[r] resume" if server.role == PAUSED else "[r] restart": True,
         "[d] remove": server.membership.is_member,
         "[a] promote" if server.membership.is_member else "[a] add": (
@@ -66,6 +77,8 @@ def _selection_keys(server: ServerView, spec: ClusterSpec) -> str:
 
 
 def _restore_leader(view: ClusterView) -> str:
+    if not view.voter_count and view.stopped:
+        return f"Press [r] to bring {view.stopped[0].name} back."
     if view.voters_up < view.quorum and view.stopped:
         return f"An election needs {counted(view.quorum, 'server')}. Press [r] to bring {view.stopped[0].name} back."
     if view.link_faults:
@@ -73,7 +86,7 @@ def _restore_leader(view: ClusterView) -> str:
     return "Watch the servers elect a new leader."
 
 
-def _repair(view: ClusterView, leader: ServerView, spec: ClusterSpec) -> str:
+def _repair(view: ClusterView, leader: ServerView, spec: ClusterSpec, heal_all: str) -> str:
     if view.dead_peers:
         dead = view.dead_peers[0]
         missed_election = dead.progress and leader.progress and dead.progress.term < leader.progress.term
@@ -86,7 +99,7 @@ def _repair(view: ClusterView, leader: ServerView, spec: ClusterSpec) -> str:
             return f"Press [r] to restart {view.stopped[0].name}, then [h] to heal the links."
         return "Press [w] to write and watch the lag, then [h] to heal the links."
     if view.faults:
-        return "To clear the remaining faults, run: raftsim cluster heal -all"
+        return f"To clear the remaining faults, run: {heal_all}"
     if spec.program:
         return ""
     if view.waiting_to_vote:
@@ -102,8 +115,10 @@ def _repair(view: ClusterView, leader: ServerView, spec: ClusterSpec) -> str:
 def _break_something(view: ClusterView, leader: ServerView, spec: ClusterSpec, succeeded: Collection[Key]) -> str:
     if not {Key.WRITE, Key.KILL} & {*succeeded} and not spec.machine:
         return "Press [w] to write a value, and watch every server commit it."
+    if view.spare_voters < 1:
+        return "One more failure would stop all writes. Open the web UI for a closer look."
     if Key.KILL not in succeeded:
         return f"Press [k] to kill the leader, {leader.name}, and watch what happens."
-    if Key.ISOLATE not in succeeded and len(view.servers) > 1:
+    if Key.ISOLATE not in succeeded:
         return f"Press [i] to isolate the leader, {leader.name}, from its peers."
     return "Open the web UI for a closer look, and to inject other faults."

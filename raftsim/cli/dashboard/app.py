@@ -9,6 +9,7 @@ from rich.console import Console
 from rich.text import Text
 
 from raftsim.agent.deferred_signals import DeferredSignals
+from raftsim.agent.process import poll_until
 from raftsim.cli.dashboard.action_runner import ActionRunner
 from raftsim.cli.dashboard.actions import Actions
 from raftsim.cli.dashboard.advice import next_step
@@ -18,9 +19,11 @@ from raftsim.cli.dashboard.full_screen import FullScreen, Line, Size
 from raftsim.cli.dashboard.keyboard import DOWN_ARROW, ESCAPE, UP_ARROW, Key
 from raftsim.cli.dashboard.layout import Frame, render, rows_of
 from raftsim.cli.dashboard.shell_commands import Command, api_url, cluster_command, program
+from raftsim.cli.printing import cluster_output
 from raftsim.cli.printing.rich_console import rich_console
 from raftsim.cli.printing.terminal import uses_color
-from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.attachment import Attachment
+from raftsim.local_cluster.cluster import READY_TIMEOUT_S, LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.scenario.live.on_product import product_of
@@ -28,13 +31,23 @@ from raftsim.scenario.live.on_product import product_of
 _FRAME_S: Final = 0.05
 
 
-def run_dashboard(cluster: LocalCluster, events: MergedEvents, ui_url: str, signals: DeferredSignals) -> NoReturn:
+def run_dashboard(attachment: Attachment, events: MergedEvents, signals: DeferredSignals) -> NoReturn:
     """Show the dashboard. Raises KeyboardInterrupt when the user quits, after restoring the terminal."""
+    with ClusterFeed(attachment, events) as feed:
+        runner = ActionRunner(Actions(attachment.cluster), feed)
+        try:
+            _show(_Dashboard(attachment.cluster, feed, runner, attachment.ui_url), feed, signals)
+        except KeyboardInterrupt:
+            if not attachment.cluster.is_tied:  # A server exits if its launcher does before it's ready.
+                signals.during(lambda: poll_until(lambda: not runner.is_restarting(), READY_TIMEOUT_S, _FRAME_S))
+            raise
+
+
+def _show(dashboard: _Dashboard, feed: ClusterFeed, signals: DeferredSignals) -> NoReturn:
     console = rich_console()
     drawn: tuple[Frame, Size] | None = None
-    with ClusterFeed(cluster, events) as feed, FullScreen() as screen:
+    with FullScreen() as screen:
         signals.check()  # From here on, the screen receives the signals.
-        dashboard = _Dashboard(cluster, feed, ui_url)
         while True:
             for key in screen.read_keys(_FRAME_S):
                 dashboard.press(key)
@@ -46,12 +59,13 @@ def run_dashboard(cluster: LocalCluster, events: MergedEvents, ui_url: str, sign
 
 
 class _Dashboard:
-    def __init__(self, cluster: LocalCluster, feed: ClusterFeed, ui_url: str) -> None:
+    def __init__(self, cluster: LocalCluster, feed: ClusterFeed, runner: ActionRunner, ui_url: str) -> None:
         self._cluster = cluster
         self._feed = feed
         self._ui_url = ui_url
-        self._runner = ActionRunner(Actions(cluster), feed)
+        self._runner = runner
         self._description = _describe(cluster.plan.spec)
+        self._heal_all = cluster_output.cluster_command(cluster.directory, "heal", "-all")
         self._help_commands: tuple[Command, ...] = ()  # empty unless the help is open
         self._cursor = ""
 
@@ -90,11 +104,12 @@ class _Dashboard:
             view=view,
             events=self._feed.events,
             report=report,
-            hint=next_step(view, self._cluster.plan.spec, succeeded),
+            hint=next_step(view, self._cluster.plan.spec, succeeded, self._heal_all),
             api_url=api_url(self._cluster, view.entry_point.plan.http_address),
             ui_url=self._ui_url,
             description=self._description,
             help_commands=self._help_commands,
+            attached_to="" if self._cluster.is_tied else self._cluster.directory.name,
         )
 
 

@@ -9,7 +9,7 @@ from itertools import takewhile
 from typing import Final, NamedTuple, Self
 
 from raftsim.cli.dashboard.cluster_view import ClusterView, build_view
-from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.attachment import Attachment
 from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.local_cluster.status_changes import Change
@@ -18,7 +18,9 @@ from raftsim.trace.sentences import quorum_change
 
 MAX_EVENTS: Final = 200
 _PRE_VOTE_LABELS: Final = ("PRE-CANDIDATE", "FOLLOWER")  # a server that loses a pre-vote alternates between these
-_MEMBERSHIP_LABELS: Final = ("REMOVED", "ADDED", "PROMOTED", "DEMOTED")
+MEMBERSHIP_LABELS: Final = ("REMOVED", "ADDED", "PROMOTED", "DEMOTED")
+_ROLE_MEANINGS: Final = {"PRE-CANDIDATE": "has no leader", "CANDIDATE": "asks for votes", "LEADER": "won the election"}
+ROLE_LABELS: Final = ("FOLLOWER", *_ROLE_MEANINGS)
 _BUSY_POLL_S: Final = 0.1
 _QUIET_POLL_S: Final = 0.5
 
@@ -38,9 +40,16 @@ def with_event(events: tuple[Event, ...], new: Event) -> tuple[Event, ...]:
 
 def with_quorum(change: Change, voters_before: int, voters_after: int) -> Change:
     """Describe a committed membership change in the web UI's words. Other changes are returned as they are."""
-    if change.label not in _MEMBERSHIP_LABELS:
+    if change.label not in MEMBERSHIP_LABELS:
         return change
     return change._replace(detail=quorum_change(voters_before, voters_after))
+
+
+def with_meaning(change: Change) -> Change:
+    """Say what a new role means, for readers who don't know Raft's terms."""
+    if change.label not in _ROLE_MEANINGS:
+        return change
+    return change._replace(detail=f"{_ROLE_MEANINGS[change.label]}, term {change.term}")
 
 
 class ClusterFeed:
@@ -49,10 +58,12 @@ class ClusterFeed:
     `view` and `events` are immutable values that get replaced, so any thread can read them without a lock.
     """
 
-    def __init__(self, cluster: LocalCluster, merged_events: MergedEvents) -> None:
-        self._cluster = cluster
+    def __init__(self, attachment: Attachment, merged_events: MergedEvents) -> None:
+        self._attachment = attachment
+        self._cluster = cluster = attachment.cluster
         self._news = merged_events.news
-        self._watcher = watch_changes(cluster, merged_events, [])
+        # A tied cluster has just started, so its first election is still news.
+        self._watcher = watch_changes(cluster, merged_events, [] if cluster.is_tied else cluster.status())
         self._lock = threading.RLock()
         self._stopped = threading.Event()
         self._error: Exception | None = None
@@ -62,7 +73,8 @@ class ClusterFeed:
     def __enter__(self) -> Self:
         # A restart can take many seconds, so it must not share a thread with the polling.
         self.in_background(self._poll)
-        self.in_background(self._serve_requests)
+        if self._cluster.is_tied:
+            self.in_background(self._serve_requests)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -75,7 +87,7 @@ class ClusterFeed:
             try:
                 function()
             except Exception as error:  # noqa: BLE001 - the main thread raises it
-                self._error = error
+                self._error = self._error or error
 
         threading.Thread(target=run, daemon=True).start()
 
@@ -96,11 +108,12 @@ class ClusterFeed:
                 self.events = with_event(self.events, Event(time.time(), change))
 
     def _observe(self, previous: ClusterView | None) -> ClusterView:
+        self._attachment.catch_up()
         watcher = self._watcher
         voters_before = sum(member.voter for member in watcher.members)
         changes = watcher.changes()
         voters_after = sum(member.voter for member in watcher.members)
-        self.add_events(*(with_quorum(change, voters_before, voters_after) for change in changes))
+        self.add_events(*(with_meaning(with_quorum(change, voters_before, voters_after)) for change in changes))
         plans, faults = self._cluster.plan.nodes, faults_in_effect(self._cluster)
         return build_view(plans, watcher.statuses, watcher.members, watcher.link_faults, faults, previous)
 

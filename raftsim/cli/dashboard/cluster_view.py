@@ -53,7 +53,7 @@ class ClusterView:
     servers: tuple[ServerView, ...]
     leader: ServerView | None
     voter_count: int  # includes `unknown_peers`
-    unknown_peers: tuple[str, ...]  # the addresses of peers that aren't among the demo's servers
+    unknown_peers: tuple[str, ...]  # the addresses of peers that aren't among the cluster's servers
     link_faults: tuple[LinkFaultGroup, ...]
     faults: tuple[InjectedFault, ...]
     cursor: str = ""  # the name of the selected server, if any
@@ -77,6 +77,15 @@ class ClusterView:
     @property
     def voters_with_leader(self) -> int:
         return sum(server.is_with_leader for server in self.voters)
+
+    @property
+    def spare_voters(self) -> int:
+        """How many more failures the cluster tolerates. It's negative without a quorum."""
+        return self.voters_with_leader - self.quorum
+
+    @property
+    def is_stopped(self) -> bool:
+        return all(server.role == DOWN for server in self.servers)
 
     @property
     def dead_peers(self) -> list[ServerView]:
@@ -120,7 +129,7 @@ def build_view(
 ) -> ClusterView:
     """Combine the observations of a cluster.
 
-    `members` is the last known configuration. `previous` supplies what the servers can no longer report.
+    `members` is the last known configuration, if any. `previous` supplies what the servers can no longer report.
     """
     plan_of = {plan.name: plan for plan in plans}
     last_progress = {server.name: server.progress for server in previous.servers} if previous else {}
@@ -134,7 +143,7 @@ def build_view(
             pid=status.pid,
             role=status.role or {DEAD: DOWN, PAUSED: PAUSED}.get(status.process, UNREACHABLE),
             progress=_progress(status) or last_progress.get(status.name),
-            membership=memberships.get(plan_of[status.name].id) or _non_membership(status, previous),
+            membership=memberships.get(plan_of[status.name].id) or _non_membership(status, members, previous),
             is_isolated=status.name in isolated,
             is_with_leader=status.name in with_leader,
         )
@@ -151,10 +160,12 @@ def build_view(
     )
 
 
-def _non_membership(status: NodeStatus, previous: ClusterView | None) -> Membership:
+def _non_membership(status: NodeStatus, members: Sequence[Member], previous: ClusterView | None) -> Membership:
     """Return whether a server outside the last known configuration was removed, or isn't known to have joined."""
-    earlier = previous.servers if previous else ()
-    had_joined = any(server.name == status.name and server.membership is not Membership.NONE for server in earlier)
+    if not members:
+        return Membership.UNKNOWN
+    earlier = {server.membership for server in previous.servers if server.name == status.name} if previous else set()
+    had_joined = bool(earlier - {Membership.NONE, Membership.UNKNOWN})
     return Membership.REMOVED if had_joined or status.membership is Membership.REMOVED else Membership.NONE
 
 

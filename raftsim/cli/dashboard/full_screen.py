@@ -98,7 +98,7 @@ class FullScreen:
         return self._saved_modes is not None and not self._drawn
 
     def read_keys(self, timeout_s: float) -> list[str]:
-        """Wait for keys, and handle signals and job control. Raises KeyboardInterrupt when the demo has to stop."""
+        """Wait for keys, and handle signals and job control. Raises KeyboardInterrupt when it's time to quit."""
         self._handle_signals()
         sources = [] if self._saved_modes is None else [self._input]
         is_readable = bool(select.select(sources, [], [], timeout_s)[0])

@@ -38,6 +38,7 @@ class Frame:
     ui_url: str
     description: str
     help_commands: tuple[Command, ...] = ()
+    attached_to: str = ""  # the cluster's name, if it keeps running after the dashboard quits
 
 
 def render(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
@@ -58,7 +59,10 @@ def _padded(lines: list[Text], canvas: Canvas, height: int) -> list[Text]:
 def _boxed(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
     """Return the full layout, or nothing if it doesn't fit."""
     view = frame.view
-    top = [*panels.status_line(canvas, view), *panels.addresses(canvas, frame.api_url, frame.description, frame.ui_url)]
+    top = [
+        *panels.status_line(canvas, view, frame.attached_to),
+        *panels.addresses(canvas, frame.api_url, frame.description, frame.ui_url),
+    ]
     if height >= _ROOMY_HEIGHT:
         top.append(Text())
     command = panels.command_lines(canvas, frame.report.command if frame.report else ())
@@ -76,7 +80,7 @@ def _boxed(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
 def _events_and_faults(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
     """Return the events on the left, and the faults on the right. If there's space, the keys go below the faults."""
     right = canvas._replace(width=min(canvas.width * 3 // 10, 48))
-    keys = panels.key_help()
+    keys = panels.key_help(frame.attached_to)
     keys_height = len(keys) + BOX_ROWS
     if height < keys_height + _LEAST_FAULTS + BOX_ROWS or right.width < _KEYS_WIDTH:
         keys_height = 0
@@ -100,7 +104,7 @@ def _compact(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
     view, indented = frame.view, canvas.narrowed(1)
     faults = ", ".join(description for description, _ in panels.faults(view))
     by_importance = {
-        "status": panels.status_line(canvas, view),
+        "status": panels.status_line(canvas, view, frame.attached_to),
         "keys": panels.key_bar(canvas),
         "servers": server_table(indented, view, 4),
         "report": panels.report_lines(canvas, frame.report) if frame.report else [],
@@ -121,12 +125,12 @@ def _compact(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
 
 
 def _help(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
-    keys, legend = panels.key_help(), panels.legend(canvas)
+    keys, legend = panels.key_help(frame.attached_to), panels.legend(canvas)
     box_height = max(len(keys), len(legend)) + BOX_ROWS
     by_importance = {
         "footer": [canvas.fit(highlight_keys(Text(" Press [?] or Esc to go back.")))],
         "keys": _indent(keys, canvas)[: height - 1],
-        "status": panels.status_line(canvas, frame.view),
+        "status": panels.status_line(canvas, frame.view, frame.attached_to),
         "addresses": panels.addresses(canvas, frame.api_url, frame.description, frame.ui_url),
     }
     if canvas.width >= _BOXED_WIDTH and height > box_height:

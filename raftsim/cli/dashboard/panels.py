@@ -14,7 +14,7 @@ from rich.text import Text
 from raftsim.cli.dashboard.action_runner import Report
 from raftsim.cli.dashboard.actions import Outcome
 from raftsim.cli.dashboard.advice import health
-from raftsim.cli.dashboard.cluster_feed import Event
+from raftsim.cli.dashboard.cluster_feed import MEMBERSHIP_LABELS, ROLE_LABELS, Event
 from raftsim.cli.dashboard.cluster_view import ClusterView
 from raftsim.cli.dashboard.drawing import KEY_STYLE, Canvas, highlight_keys
 from raftsim.cli.dashboard.keyboard import Key
@@ -36,8 +36,13 @@ KEY_HELP: Final = {
 _CURSOR_HELP: Final = {"Up/Down": "Select the target", "Esc": "Clear the selection"}
 _COLUMN_HELP: Final = {
     "TERM": "Increases with every election",
-    "COMMIT": "Last entry known to be committed",
+    "COMMIT": "Last entry that a quorum has",
     "LAG": "Entries behind the highest commit",
+}
+_TERM_HELP: Final = {
+    "peer": "A member, even while it's down",
+    "voter": "A peer that counts for the quorum",
+    "quorum": "The majority that a write needs",
 }
 _OUTCOME_HELP: Final = {
     Outcome.OK: "The action took effect",
@@ -50,10 +55,11 @@ _WIDE_EVENTS: Final = 52  # the width at which the events' details line up even 
 _COMMAND_INDENT: Final = "  "
 
 
-def status_line(canvas: Canvas, view: ClusterView) -> list[Text]:
+def status_line(canvas: Canvas, view: ClusterView, attached_to: str) -> list[Text]:
     state, details, style = health(view)
     status = Text.assemble(" ", (f"{state}:", f"{Style.BOLD} {style}"), f" {details}")
-    titled = Text.assemble((" raftsim demo ", f"{KEY_STYLE} reverse"), " ", status)
+    title = f" cluster {attached_to} " if attached_to else " raftsim demo "
+    titled = Text.assemble((title, f"{KEY_STYLE} reverse"), " ", status)
     return [titled if titled.cell_len <= canvas.width else canvas.fit(status)]
 
 
@@ -65,20 +71,32 @@ def addresses(canvas: Canvas, api_url: str, description: str, ui_url: str) -> li
 
 
 def event_lines(canvas: Canvas, events: Sequence[Event], height: int) -> list[Text]:
-    """Return the most recent events that fit, oldest first."""
+    """Return the most recent events that fit, oldest first.
+
+    The role changes that follow a membership change never push it out of view.
+    """
+    cause = next((event for event in reversed(events) if event.change.label not in ROLE_LABELS), None)
+    pinned = _event_rows(canvas, cause, height)[:height] if cause and cause.change.label in MEMBERSHIP_LABELS else []
     lines: list[Text] = []
-    label_width = len("PRE-CANDIDATE" if canvas.width >= _WIDE_EVENTS else "RESTARTED")
-    for timestamp, change in reversed(events):
-        prefix = Text.assemble(
-            (time.strftime("%H:%M:%S ", time.localtime(timestamp)), Style.DIM),
-            (f"{canvas.safe(change.server):<3} ", Style.BOLD),
-            (f"{canvas.safe(change.label):<{label_width}} ", change_style(change)),
-        )
-        rows = canvas.paragraph(prefix, change.detail, rows=min(height, _MESSAGE_ROWS) or 1)
-        if len(lines) + len(rows) > height:
+    for event in reversed(events):
+        if event is cause:
+            pinned = []
+        rows = _event_rows(canvas, event, height)
+        if len(pinned) + len(rows) + len(lines) > height:
             break
         lines = rows + lines
-    return lines
+    return pinned + lines
+
+
+def _event_rows(canvas: Canvas, event: Event, height: int) -> list[Text]:
+    timestamp, change = event
+    label_width = len("PRE-CANDIDATE" if canvas.width >= _WIDE_EVENTS else "RESTARTED")
+    prefix = Text.assemble(
+        (time.strftime("%H:%M:%S ", time.localtime(timestamp)), Style.DIM),
+        (f"{canvas.safe(change.server):<3} ", Style.BOLD),
+        (f"{canvas.safe(change.label):<{label_width}} ", change_style(change)),
+    )
+    return canvas.paragraph(prefix, change.detail, rows=min(height, _MESSAGE_ROWS) or 1)
 
 
 def faults(view: ClusterView) -> Iterator[tuple[str, Style]]:
@@ -87,7 +105,7 @@ def faults(view: ClusterView) -> Iterator[tuple[str, Style]]:
         if not server.is_responding and server.membership.is_member:
             yield f"{server.name} is {server.role}", role_style(server.role)
     yield from ((fault.describe(), Style.WARNING) for fault in view.faults)
-    yield from ((f"peer {address} isn't a demo server", Style.WARNING) for address in view.unknown_peers)
+    yield from ((f"peer {address} isn't a local server", Style.WARNING) for address in view.unknown_peers)
 
 
 def fault_lines(canvas: Canvas, view: ClusterView, height: int) -> list[Text]:
@@ -141,8 +159,9 @@ def key_bar(canvas: Canvas) -> list[Text]:
     return [canvas.fit(line) for line in lines]
 
 
-def key_help() -> list[Text]:
-    entries = [*KEY_HELP.items(), *_CURSOR_HELP.items()]
+def key_help(attached_to: str) -> list[Text]:
+    keys = KEY_HELP | ({Key.QUIT: "Quit and keep the cluster"} if attached_to else {})
+    entries = [*keys.items(), *_CURSOR_HELP.items()]
     return [Text.assemble((str(key), KEY_STYLE), f"  {meaning}") for key, meaning in entries]
 
 
@@ -157,6 +176,6 @@ def legend(canvas: Canvas) -> list[Text]:
         *(Text.assemble((f"{name:<9}", Style.BOLD), meaning) for name, meaning in _COLUMN_HELP.items()),
         log,
         Text("Dimmed values are the last known ones.", Style.DIM),
-        Text(),
+        *(Text.assemble((f"{name:<9}", Style.BOLD), meaning) for name, meaning in _TERM_HELP.items()),
         *(Text.assemble((f"{name:<9}", _OUTCOME_STYLES[name]), meaning) for name, meaning in _OUTCOME_HELP.items()),
     ]

@@ -112,6 +112,8 @@ def _note(server: ServerView, view: ClusterView) -> Text:
         return Text("isolated, acts as leader", Style.WARNING)
     if server.role == LEADER and view.leader and server != view.leader:
         return Text(f"stale, replaced by {view.leader.name}", Style.WARNING)
+    if server.membership is Membership.UNKNOWN:
+        return Text()
     if not server.membership.is_member:
         return Text("removed" if server.membership is Membership.REMOVED else "not a peer", Style.DIM)
     if server.is_isolated:

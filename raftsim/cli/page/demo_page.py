@@ -1,10 +1,11 @@
-"""Serves the web UI for `raftsim demo`, whether its servers are live or simulated."""
+"""Serves the web UI for a running cluster, whether its servers are live or simulated."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 
+from raftsim.base.errors import Failure
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.local_cluster.cluster import LocalCluster
@@ -20,21 +21,24 @@ def serve_page(
     clock: Clock | None = None,
     past: TimeTravel | None = None,
     *,
-    link: Callable[[str], None] = lambda _: None,
     cluster: LocalCluster | None = None,
+    port: int = 0,
 ) -> Iterator[str]:
     """Serve the web UI and yield its URL.
 
     The UI shows the events from `feed`. Its buttons use `runner` to run steps, `clock` to pause time, and `past` to
-    rewind. `link` is called with the read-only URL, which has no token. The UI lists the faults of a live `cluster`.
+    rewind. The UI lists the faults of a live `cluster`. Raises Failure if it can't listen on `port`.
     """
     # Searches operate on the steps that users ran through the runner.
     search = BackgroundCommands() if runner else None
     faults = (lambda: [fault.plain() for fault in faults_in_effect(cluster)]) if cluster else None
-    with PageServer(
-        0, feed=feed, runner=runner, tour=tour_trace, clock=clock, past=past, search=search, faults=faults
-    ) as server:
-        link(server.url.partition("#")[0])
+    try:
+        server = PageServer(
+            port, feed=feed, runner=runner, tour=tour_trace, clock=clock, past=past, search=search, faults=faults
+        )
+    except OSError as error:
+        raise Failure(f"can't listen on 127.0.0.1:{port}: {error.strerror}") from None
+    with server:
         yield server.url
 
 

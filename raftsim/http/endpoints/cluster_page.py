@@ -19,6 +19,7 @@ from raftsim.http.server_interface import ServerInfo
 _DISABLED = b"<html><p>Nomad UI is disabled</p></html>"  # Nomad's response with `ui { enabled = false }`
 # Anyone can open this page, so it only links to a live view on this machine, and never to a URL with a token.
 _READ_ONLY_VIEW: Final = re.compile(r"http://127\.0\.0\.1:[0-9]+/ui/\?live")
+_CLUSTER_NAME: Final = re.compile(r"(?<=\n)[\w.-]+(?=\n)", re.ASCII)  # the second line, in a local cluster
 
 
 def page(_request: HttpRequest, info: ServerInfo) -> HttpResponse:
@@ -28,6 +29,8 @@ def page(_request: HttpRequest, info: ServerInfo) -> HttpResponse:
     template, policy = _page()
     link = _READ_ONLY_VIEW.match(info.live_view)
     html = template.replace(b"{{live_view}}", link[0].encode() if link else b"")
+    name = _CLUSTER_NAME.search(info.live_view)
+    html = html.replace(b"{{name_option}}", f" -name={name[0]}".encode() if name else b"")
     return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8", "Content-Security-Policy": policy}, html)
 
 

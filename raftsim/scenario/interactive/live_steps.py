@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import replace
 from itertools import permutations
 from typing import Final, NamedTuple
 
@@ -48,11 +49,11 @@ class LiveInteractiveSteps:
 
     def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
-        self._head = {"cluster": cluster_of(cluster.plan.spec)}
-        self._faults = AttachedFaults(cluster, scenario_from_head({"name": NAME, **self._head}, NAME))
+        self._faults = AttachedFaults(cluster, scenario_from_head({"name": NAME, **self._head()}, NAME))
         self._target: LiveTarget | None = None
         self._steps: InteractiveSteps | None = None
         self._last_faults = ObservedFaults()  # as of the last step
+        self._last_names: tuple[str, ...] = ()
         self._executor = ThreadPoolExecutor(1, "steps")
 
     @property
@@ -67,10 +68,15 @@ class LiveInteractiveSteps:
         return self._executor.submit(self._execute, step)
 
     def close(self) -> None:
-        """Stop accepting steps. If any steps have run, also stop the servers."""
-        if self._target is not None:
-            self._target.close()
+        """Stop accepting steps, and wait for the current one. The servers keep running, unless they're tied."""
+        if self._target is not None and self._cluster.is_tied:
+            self._cluster.kill_all()  # They're about to exit anyway, and this ends a step that waits for them.
         self._executor.shutdown(cancel_futures=True)
+        if self._target is not None:
+            self._target.disconnect()
+
+    def _head(self) -> Document:
+        return {"cluster": cluster_of(replace(self._cluster.plan.spec, nodes=len(self._cluster.nodes)))}
 
     def _execute(self, step: Step) -> str:
         try:
@@ -80,10 +86,11 @@ class LiveInteractiveSteps:
 
     def _sync_and_execute(self, step: Step) -> str:
         """Run a step, first catching up with any changes that other commands made since the last step."""
-        if self._steps is None:
-            self._target = LiveTarget(self._cluster, self._faults, 0, SLACK)
+        self._target = self._target or LiveTarget(self._cluster, self._faults, 0, SLACK)
+        if self._steps is None or self._target.names != self._last_names:  # A recording has a fixed set of servers.
             spec = self._cluster.plan.spec
-            self._steps = InteractiveSteps(self._target, self._head, acl=spec.acl, on=spec.program)
+            self._steps = InteractiveSteps(self._target, self._head(), acl=spec.acl, on=spec.program)
+            self._last_faults, self._last_names = ObservedFaults(), self._target.names
         self._faults.reload()
         links = link_faults(self._cluster)
         table = self._faults.table
@@ -102,6 +109,7 @@ class LiveInteractiveSteps:
         try:
             reply = self._steps.do(step)
         finally:
+            self._last_names = self._target.names
             self._last_faults = observe_faults(self._cluster, link_faults(self._cluster))
         isolated = out_of_service(table.of(Isolate))
         for name in sorted(isolated - current.isolated):  # the cluster logs all other actions itself

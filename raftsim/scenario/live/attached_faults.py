@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from dataclasses import fields
 from typing import Any
@@ -24,6 +25,9 @@ class AttachedFaults(LiveFaults):
     def _prepare_servers(self) -> None:
         self.fault_state.settings = None
         self.reload()
+
+    def _new_hold_name(self) -> str:
+        return f"{super()._new_hold_name()}-{os.getpid()}"  # Another web UI may also hold messages.
 
     def reload(self) -> None:
         """Adopt the servers' current faults, so that the next change keeps them. Raises ClusterError."""

@@ -127,12 +127,15 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
         if index is not None:
             match["index"] = str(index)
         limits = {} if limit is None else {"limit": limit}
-        held = LiveHold(f"hold-{len(self.holds) + 1}", self.fault_state)
+        held = LiveHold(self._new_hold_name(), self.fault_state)
         for name in dst or self._desired:
             self._desired[name].holds[held.name] = {"match": match, **limits}
         self.holds.append(held)
         self.fault_state.push(dst or self._desired, "holds")
         return held
+
+    def _new_hold_name(self) -> str:
+        return f"hold-{len(self.holds) + 1}"
 
     # Disks and clocks
 

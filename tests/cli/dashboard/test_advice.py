@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import combinations_with_replacement, product
+
 import pytest
 
 from raftsim.cli.dashboard.advice import health, next_step
@@ -29,6 +31,7 @@ HEALTHY = "leader follower follower"
             "Degraded: leader n1, 3/3 servers up, faults in effect",
         ),
         (view_of("dead follower candidate"), "No leader: waiting for an election, 2/3 servers up"),
+        (view_of("dead dead dead"), "Stopped: no server is running"),
         (view_of("dead dead pre-candidate"), "No leader: quorum lost (1/3 servers up, 2 required)"),
     ],
 )
@@ -56,4 +59,17 @@ def test_status_line(view: ClusterView, expected: str) -> None:
     ],
 )
 def test_next_step(view: ClusterView, succeeded: str, expected: str) -> None:
-    assert expected in next_step(view, ClusterSpec(), [Key(key) for key in succeeded])
+    assert expected in next_step(view, ClusterSpec(), [Key(key) for key in succeeded], "heal -all")
+
+
+@pytest.mark.parametrize("program", ["", "etcd"])
+@pytest.mark.parametrize("size", [1, 2, 3, 4, 5])
+def test_no_suggested_key_ends_the_quorum(program: str, size: int) -> None:
+    for roles in combinations_with_replacement(["follower", "dead", "paused", "unreachable"], size - 1):
+        for removed, cursor, succeeded in product(["", "n2"], ["", "n1", "n2"], ["", "w", "wk"]):
+            view = view_of(" ".join(["leader", *roles]), removed=removed, cursor=cursor)
+            hint = next_step(view, ClusterSpec(size, program=program), [Key(key) for key in succeeded], "")
+            target = view.selected or view.leader
+            if view.voters_with_leader == view.quorum and target.is_with_leader and target in view.voters:
+                assert "[k]" not in hint
+                assert "[i]" not in hint

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from raftsim.cli.dashboard.cluster_feed import Event, with_event, with_quorum
+import pytest
+
+from raftsim.cli.dashboard.cluster_feed import Event, with_event, with_meaning, with_quorum
+from raftsim.cli.dashboard.drawing import Canvas, terminal_symbols
+from raftsim.cli.dashboard.panels import event_lines
 from raftsim.local_cluster.status_changes import Change
 
 
@@ -13,6 +17,21 @@ def test_repeated_pre_votes_are_listed_once() -> None:
     for change in (*pre_vote, removed, restarted, restarted, *pre_vote * 50):
         events = with_event(events, Event(0.0, change))
     assert [event.change for event in events] == [*pre_vote, removed, restarted, restarted, *pre_vote]
+
+
+def test_roles_are_explained() -> None:
+    assert with_meaning(Change("n1", "CANDIDATE", "term 2", 2)).detail == "asks for votes, term 2"
+
+
+@pytest.mark.parametrize("height", [1, 2, 4])
+def test_role_changes_do_not_push_a_removal_out_of_view(height: int) -> None:
+    roles = [Change(name, label) for name in ("n1", "n2") for label in ("PRE-CANDIDATE", "CANDIDATE", "FOLLOWER")]
+    events = [Event(0.0, change) for change in (Change("n3", "DOWN"), Change("n3", "REMOVED"), *roles)]
+    canvas = Canvas(60, terminal_symbols(), has_color=False)
+    lines = event_lines(canvas, events, height)
+    assert len(lines) == height
+    assert "REMOVED" in lines[0].plain
+    assert "RESTARTED" in event_lines(canvas, [*events, Event(0.0, Change("n3", "RESTARTED"))], height)[-1].plain
 
 
 def test_only_membership_changes_report_the_quorum() -> None:

@@ -4,16 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 from typing import Any
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.cli.dashboard.cluster_view import ClusterView, build_view
-from raftsim.local_cluster.cluster_spec import ClusterSpec, make_plan
+from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, make_plan
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.link_fault_groups import group_link_faults
 from raftsim.local_cluster.product_node import Member
+
+
+@cache  # Each new plan reserves free ports.
+def _plans(count: int) -> tuple[NodePlan, ...]:
+    return make_plan(ClusterSpec(nodes=count), Path()).nodes
 
 
 def view_of(
@@ -27,7 +33,7 @@ def view_of(
 ) -> ClusterView:
     """`roles` has a word for each server: a role, "stale" for the previous term's leader, or a process state."""
     words = roles.split()
-    plans = make_plan(ClusterSpec(nodes=len(words)), Path()).nodes
+    plans = _plans(len(words))
     leader_id = plans[words.index("leader")].id if "leader" in words else None
     statuses = []
     for plan, word in zip(plans, words, strict=True):

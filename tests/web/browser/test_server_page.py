@@ -11,6 +11,7 @@ import pytest
 from playwright.async_api import expect
 
 from raftsim.cli.page.demo_page import serve_page
+from raftsim.local_cluster.attachment import Attachment
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.merged_events import MergedEvents
@@ -46,11 +47,13 @@ async def test_cluster_is_shown_live(visit: Visit, cluster: LocalCluster) -> Non
 
 async def test_page_links_to_the_read_only_live_view(visit: Visit, cluster: LocalCluster) -> None:
     page = await visit(f"http://{cluster.plan.nodes[1].http_address}/")
-    await expect(page.get_by_role("heading", name="This cluster has no live view")).to_be_visible()
+    await expect(page.get_by_text("raftsim ui -attach")).to_be_visible()
+    await expect(page.get_by_role("link", name="Open the live view")).to_be_hidden()
     with (
         MergedEvents(cluster) as events,
         closing(LiveInteractiveSteps(cluster)) as steps,
-        serve_page(events.follow, steps, link=cluster.link_live_view) as address,
+        serve_page(events.follow, steps) as address,
+        Attachment(cluster, address),
     ):
         token = address.partition("#token=")[2]
         await page.reload()

@@ -32,7 +32,7 @@ export const pageServer = {
     source.addEventListener("open", opened);
     source.addEventListener("past", ({ data }) => past(data));
     source.addEventListener("message", ({ data }) => told(data));
-    const reason = "The demo has exited or restarted. Trying to reconnect…";
+    const reason = "The command that served this page has exited. Trying to reconnect…";
     source.addEventListener("error", () => lost("Lost connection to the cluster", reason));
   },
 };

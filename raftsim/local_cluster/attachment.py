@@ -1,0 +1,56 @@
+"""Keep a screen in step with a cluster that other processes also change, stop, or destroy."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Self
+
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import has_plan, load_plan
+from raftsim.local_cluster.credentials import GOSSIP_KEY, read_secret
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.live_view import link_live_view, linked_url
+
+
+class ClusterDestroyed(Exception):
+    """Another process has destroyed the cluster."""
+
+
+class Attachment:
+    """Links the servers' status pages to the web UI at `ui_url`, without its token, inside a `with` block."""
+
+    def __init__(self, cluster: LocalCluster, ui_url: str) -> None:
+        self.cluster = cluster
+        self.ui_url = ui_url
+        self._read_only_url = ui_url.partition("#")[0]
+        self._stored_plan = cluster.plan
+        self._key = read_secret(cluster.directory / GOSSIP_KEY)
+
+    def __enter__(self) -> Self:
+        link_live_view(self.cluster.directory, self._read_only_url)
+        return self
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        if isinstance(error, OSError | ClusterError):  # Any file can vanish while the cluster is being destroyed.
+            self._require_cluster()
+        if linked_url(self.cluster.directory) == self._read_only_url:
+            link_live_view(self.cluster.directory)
+
+    def catch_up(self) -> None:
+        """Adopt the servers that other processes have added or moved. Raises ClusterDestroyed."""
+        if self.cluster.is_tied:  # Only this process can change it.
+            return
+        self._require_cluster()
+        with suppress(ClusterError):  # The servers keep running if the plan is corrupt.
+            plan = load_plan(self.cluster.directory)
+            if plan != self._stored_plan:
+                self._stored_plan = plan
+                self.cluster.adopt(plan)
+        if not linked_url(self.cluster.directory):  # The web UI that the pages linked to has exited.
+            link_live_view(self.cluster.directory, self._read_only_url)
+
+    def _require_cluster(self) -> None:
+        directory = self.cluster.directory
+        is_replaced = read_secret(directory / GOSSIP_KEY) not in ("", self._key)  # Each new cluster gets a new key.
+        if not self.cluster.is_tied and (is_replaced or not has_plan(directory)):
+            raise ClusterDestroyed
