@@ -13,13 +13,13 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from tests.docs.pages import REPOSITORY
+from tests.docs.play import differences
 
 pytestmark = [
     pytest.mark.live,
     pytest.mark.products,
     pytest.mark.skipif(shutil.which("nomad") is None, reason="nomad isn't on the PATH"),
 ]
-README = re.findall(r"^nomad .*", (REPOSITORY / "README.md").read_text(), re.MULTILINE)
 KEY = r"Key       State   Create Time           Publish Time\n[0-9a-f]{8}  active  \S+Z  <none>\n"
 LINES = [  # a command line, its exit code, and a regular expression for the beginning of its output
     ("operator raft list-peers", 0, r"Node +ID +Address +State +Voter +RaftProtocol\nn1\.global +\S+ +\S+ +\w+ +true"),
@@ -84,6 +84,13 @@ def test_cli_output_and_exit_codes(nomad: Callable[[str], tuple[int, str]]) -> N
     assert [row for row in found if row[1] != row[3] or not re.match(row[2], row[4])] == []
 
 
-def test_readme_commands_succeed(nomad: Callable[[str], tuple[int, str]]) -> None:
-    assert len(README) == 2
-    assert [answer for line in README if (answer := nomad(line))[0]] == []
+def test_readme_removes_a_peer(tmp_path: Path) -> None:
+    (commands,) = re.findall(r"^```sh\n([^`]*^nomad [^`]*)```", (REPOSITORY / "README.md").read_text(), re.MULTILINE)
+    script = "; ".join(line.partition("#")[0].strip() for line in commands.splitlines())
+    page = tmp_path / "README.md"
+    page.write_text(
+        f"```console\n$ (set -e; {script}) 2>&1 && echo passed\n"
+        '…\nRemoved peer with id "127.0.0.1:4667"\nNode …\nn…\nn…\nCreated variable "app/config"…\n…\npassed\n'
+        "$ raftsim cluster destroy\n…\n```\n"
+    )
+    assert differences(page, tmp_path) == []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -37,6 +38,17 @@ NOTHING_TO_RUN = {
 }
 # The reader starts in a clone, whose pytest settings need plugins that aren't installed yet.
 CLONE_SETTINGS = "```toml file=pyproject.toml\n[tool.pytest.ini_options]\naddopts = '-p not_installed'\n```\n"
+# The reader has pressed w, k, and d in the dashboard, which leaves two voters, and restarts only if the README says to.
+SUGGESTED_KEYS = """```console varies
+$ export NOMAD_ADDR=http://127.0.0.1:4646
+$ raftsim cluster node kill n3
+Killed n3
+$ eval "$(raftsim cluster env)"
+$ raftsim operator raft remove-peer -peer-address=127.0.0.1:4667
+Removed peer with address "127.0.0.1:4667"
+```
+"""
+NEW_DEMO = r"quit\s+and\s+start\s+a\s+new\s+demo"
 
 
 def play(page: Path, directory: Path) -> None:
@@ -57,7 +69,8 @@ def test_page(page: Path, tmp_path: Path) -> None:
 @pytest.mark.live
 def test_readme_examples(tmp_path: Path) -> None:
     page = tmp_path / "README.md"
-    page.write_text(CLONE_SETTINGS + START_DEMO + (REPOSITORY / "README.md").read_text() + STOP_DEMO)
+    readme = re.sub(NEW_DEMO, f"\n{STOP_DEMO}{START_DEMO}", (REPOSITORY / "README.md").read_text())
+    page.write_text(CLONE_SETTINGS + START_DEMO + SUGGESTED_KEYS + readme + STOP_DEMO)
     play(page, tmp_path)
 
 
