@@ -178,8 +178,8 @@ class Followers:
         raft, progress = server.raft, peer.progress
         self._check_indexes(id, peer)
         if progress.answered_round != peer.round or progress.confirmed_contact > peer.contact:
-            actual = f"round {progress.answered_round} at {progress.confirmed_contact:.3f} s"
-            expected = f"round {peer.round}, which started at {peer.contact:.3f} s"
+            actual = _describe_round(progress.answered_round, progress.confirmed_contact)
+            expected = _describe_round(peer.round, peer.contact)
             raise RuleBroken(rule.CONTACT, f"credits {server.name(id)} with {actual}, but it answered {expected}")
         if progress.next <= raft.log.last_index and not raft.entries_to_send:
             self._check_busy(id, progress)
@@ -228,3 +228,7 @@ class Followers:
                 if not is_congested or now - progress.heartbeat_sent >= raft.settings.heartbeat_interval_s / 2:
                     missed.append(id)
         return missed
+
+
+def _describe_round(round: int, start: float) -> str:
+    return f"round {round} ({'no known start' if start == -inf else f'started at {start:.3f} s'})"

@@ -32,29 +32,29 @@ def first_problem(run, plan):
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("mutant", "plan", "problem"),
+    ("mutant", "plan", "rule"),
     [
-        ("repeated-request-refused", plan_of({"duplicate": 0.5}), "good enough"),
-        ("newer-in-both-gets-the-vote", DIVERGENCE, "good enough"),
-        ("nobody-is-loyal", plan_of({}, (2.0, "cut", {**LEADER, "peer": "n1"})), "within an election timeout"),
-        ("timeout-drawn-once", plan_of({}, ISOLATION), "same timeout"),
-        ("leader-without-quorum-stays", plan_of({}, ISOLATION), "without replies"),
+        ("repeated-request-refused", plan_of({"duplicate": 0.5}), "grant votes"),
+        ("newer-in-both-gets-the-vote", DIVERGENCE, "grant votes"),
+        ("nobody-is-loyal", plan_of({}, (2.0, "cut", {**LEADER, "peer": "n1"})), "stickiness"),
+        ("timeout-drawn-once", plan_of({}, ISOLATION), "random timeouts"),
+        ("leader-without-quorum-stays", plan_of({}, ISOLATION), "check-quorum"),
         (
             "leader-with-stuck-disk-stays",
             plan_of(BUSY, (2.0, "inject", {**LEADER, "fault": "stall", "for_s": 3})),
-            "stalled disk",
+            "check-quorum",
         ),
-        ("any-answer-confirms", plan_of({**BUSY, "delay": "wan"}), "confirmed a read"),
-        ("lease-from-the-answer", plan_of({"clock_drift": 0.01, "delay": "wan"}, READS), "confirmed a read"),
-        ("removal-unconfirmed", plan_of({}, (2.0, "remove", {**LEADER, "peer": "n1"})), "changed the voters"),
-        ("conflict-survives-restart", DIVERGENCE, "would restart"),
-        ("log-cut-for-one-snapshot", plan_of({**SNAPSHOTS, **BUSY}, (7.0, "crash", N1)), "discarded entries"),
-        ("transfer-never-finished", SLOW_TRANSFER, "restarted a snapshot transfer"),
+        ("any-answer-confirms", plan_of({**BUSY, "delay": "wan"}), "confirm reads"),
+        ("lease-from-the-answer", plan_of({"clock_drift": 0.01, "delay": "wan"}, READS), "date replies"),
+        ("removal-unconfirmed", plan_of({}, (2.0, "remove", {**LEADER, "peer": "n1"})), "confirm the new quorum"),
+        ("conflict-survives-restart", DIVERGENCE, "stored log"),
+        ("log-cut-for-one-snapshot", plan_of({**SNAPSHOTS, **BUSY}, (7.0, "crash", N1)), "stored log"),
+        ("transfer-never-finished", SLOW_TRANSFER, "finish sending a snapshot"),
     ],
 )
-def test_rule_detects_mutant(mutant, plan, problem):
+def test_rule_detects_mutant(mutant, plan, rule):
     failed_plan, text = first_problem(package(mutant).module("bughunt.swarm.swarm_run").execute, plan)
-    assert problem in text
+    assert text.endswith(f"(rule: {rule})")
     assert execute(failed_plan).verdict == "pass"
 
 
@@ -69,5 +69,5 @@ def test_timer_must_not_restart_for_a_rejected_candidate_with_a_higher_term(monk
     with monkeypatch.context() as patch:
         patch.setitem(HANDLERS, Vote, on_vote)
         failed_plan, text = first_problem(execute, plan)
-    assert "restarted its election timer" in text
+    assert text.endswith("(rule: keep the timer)")
     assert execute(failed_plan).verdict == "pass"
