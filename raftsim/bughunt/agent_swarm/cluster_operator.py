@@ -14,6 +14,7 @@ from raftsim.bughunt.agent_swarm import excuses
 from raftsim.bughunt.agent_swarm.cluster_setup import BY_HAND
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.oracle.oracle import HttpApi, Oracle, Reply
+from raftsim.bughunt.agent_swarm.stored_logs import has_data
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.server.requests import UNKNOWN
 from raftsim.server.status_types import MemberStatus
@@ -160,7 +161,10 @@ class Operator:
             await self.until(find_problem)
 
     async def join(self, name: str, *, via: str = "") -> Reply:
-        return await self.request("PUT", f"/v1/agent/join?address={self.world.rpc_address(name)}", via=via)
+        address = self.world.rpc_address(name)
+        if via and not has_data(self.world, via):
+            self.deployment.joined_addresses[via].add(address)
+        return await self.request("PUT", f"/v1/agent/join?address={address}", via=via)
 
     async def remove(self, id: str, address: str) -> Reply:
         return await self._request_change("DELETE", f"/v1/operator/raft/peer?{self.peer_query(id, address)}")

@@ -57,6 +57,8 @@ class Deployment:
         self.disk_errors: defaultdict[str, set[str]] = defaultdict(set)
         self.refusals: dict[str, tuple[str, ...]] = {}
         self.old_disks: dict[str, Disk] = {}
+        # What `server join` gave each empty server since it started. That acts as its join list.
+        self.joined_addresses: defaultdict[str, set[str]] = defaultdict(set)
         self.reused_addresses: set[str] = set()  # These don't identify one member.
         self.overrides: dict[str, dict[str, Any]] = {}  # the unusual settings of servers that aren't members
         self.dropped_links: Counter[tuple[str, str]] = Counter()  # the number of active faults, by server IDs
@@ -158,6 +160,7 @@ class Deployment:
         self._loaded_settings[name] = self._join_settings(name)
         self.world.configure(name, self._loaded_settings[name] | self._join_limit(name) | self.overrides.get(name, {}))
         self._gave_up.discard(name)
+        self.joined_addresses.pop(name, None)
         host = self.world.servers[name]
         host.link_faults = host.link_faults or LinkFaults()
         self.before_start()

@@ -97,6 +97,7 @@ class Strangers:
             return vacated
         addresses = [server.address for config in self._current_configs() for server in config.servers]
         addresses += [address for name in deployment.enabled for address in deployment.loaded_addresses(name)]
+        addresses += [address for name in deployment.running for address in deployment.joined_addresses[name]]
         return vacated.difference(*(world.dns.records(address.rpartition(":")[0]) for address in addresses))
 
     def _current_configs(self) -> Iterator[Config]:

@@ -309,14 +309,14 @@ class Storm:
 
     def _perform(self, plan: RunPlan, step: Step, subject: str) -> None:
         arguments = {key: value for key, value in step.arguments.items() if key not in _AIM}
-        servers = {
+        servers: dict[str, str | None] = {
             key: self.resolve(subject if arguments[key] == SUBJECT else arguments[key])
             for key in ("server", "peer")
             if key in arguments
         }
         if all(servers.values()):
             self._step_random = partial(plan.random_for, step)
-            STORM_ACTIONS[step.action].run(self, **{**arguments, **servers})
+            STORM_ACTIONS[step.action].run(self, **(arguments | servers))
 
     def _crash_leader(self, server: str) -> None:
         assert self._crash_on_change is not None
