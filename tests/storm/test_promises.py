@@ -9,6 +9,7 @@ from raftsim.machine.session_table import Session
 from raftsim.machine.sessions import register_command, session_command
 from raftsim.raft.settings import Settings
 from raftsim.server.membership_requests import MembershipRequests
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.read_requests import ReadRequests
 from raftsim.server.requests import BUSY, Command, Query, TransferLeadership
 
@@ -75,3 +76,11 @@ def test_finished_transfer_must_get_its_response(monkeypatch):
     world, leader, _ = checked_cluster(0)
     with pytest.raises(InvariantViolated, match=r"prompt responses.*the transfer has ended"):
         world.request(leader, TransferLeadership())
+
+
+def test_transfer_may_outlast_its_request():
+    world, leader, follower = checked_cluster(0, node_settings=NodeSettings(request_timeout_s=0.2))
+    world.isolate(follower)
+    assert world.request(leader, TransferLeadership(world.ids[follower])).kind == "unknown"
+    world.run(2)
+    assert world.request(leader, put("key", "after")).ok
