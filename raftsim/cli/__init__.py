@@ -4,9 +4,9 @@
 `process_setup.py` selects the compiled build before a command is imported, so the command tree must not import any
 compiled module.
 
-`arguments/` and `printing/` contain the parsing and output code that commands share. `attach.py` shows a local
-cluster for `raftsim demo` and `raftsim ui -attach`, and `dashboard/` is its full-screen view. `scenario_runs.py`,
-`parallel_runs.py`, and `swarm_plan_runs.py` execute `raftsim run`.
+`arguments/` and `printing/` contain the parsing and output code that commands share. `dashboard/` is the full-screen
+view of a local cluster, which `commands/attach.py` opens. `scenario_runs.py`, `parallel_runs.py`, and
+`swarm_plan_runs.py` execute `raftsim run`.
 `guidance/` suggests the next step after an error. `page/` is here because it runs commands for the web UI.
 
 Commands follow these rules:

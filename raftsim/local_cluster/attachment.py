@@ -9,7 +9,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import has_plan, load_plan
 from raftsim.local_cluster.credentials import GOSSIP_KEY, read_secret
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.live_view import link_live_view, linked_url
+from raftsim.local_cluster.live_view import link_live_view, replace_link
 
 
 class ClusterDestroyed(Exception):
@@ -33,21 +33,19 @@ class Attachment:
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         if isinstance(error, OSError | ClusterError):  # Any file can vanish while the cluster is being destroyed.
             self._require_cluster()
-        if linked_url(self.cluster.directory) == self._read_only_url:
-            link_live_view(self.cluster.directory)
+        replace_link(self.cluster.directory, self._read_only_url, "")
 
     def catch_up(self) -> None:
         """Adopt the servers that other processes have added or moved. Raises ClusterDestroyed."""
-        if self.cluster.is_tied:  # Only this process can change it.
-            return
         self._require_cluster()
+        replace_link(self.cluster.directory, "", self._read_only_url)  # The web UI that had the link may have exited.
+        if self.cluster.is_tied:  # Only this process can change its plan.
+            return
         with suppress(ClusterError):  # The servers keep running if the plan is corrupt.
             plan = load_plan(self.cluster.directory)
             if plan != self._stored_plan:
                 self._stored_plan = plan
                 self.cluster.adopt(plan)
-        if not linked_url(self.cluster.directory):  # The web UI that the pages linked to has exited.
-            link_live_view(self.cluster.directory, self._read_only_url)
 
     def _require_cluster(self) -> None:
         directory = self.cluster.directory

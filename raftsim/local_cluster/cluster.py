@@ -188,8 +188,9 @@ class LocalCluster:
         return names
 
     def start_stopped(self, skip: Collection[str] = ()) -> list[str]:
-        """Like `start`, but if another process owns the cluster, ask it to restart the nodes."""
+        """Like `start`, but ask the cluster's owner to restart the nodes, or take over from a killed owner."""
         if not self.owner():
+            self.keep()
             return self.start(skip)
         return [self.restart(name) for name, node in self.nodes.items() if node.state() == DEAD and name not in skip]
 

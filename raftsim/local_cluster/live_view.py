@@ -13,14 +13,20 @@ def live_view_path(directory: Path) -> Path:
     return directory.absolute() / "live-view"
 
 
-def linked_url(directory: Path) -> str:
-    try:
-        return live_view_path(directory).read_text(errors="replace").partition("\n")[0]
-    except OSError:
-        return ""
-
-
 def link_live_view(directory: Path, url: str = "") -> None:
     """Make the status pages show the command that attaches to this cluster, and link to `url` if it's given."""
     with suppress(OSError):  # The cluster works without the link.
-        live_view_path(directory).write_text(f"{url}\n{directory.name}\n")
+        live_view_path(directory).write_text(_contents(directory, url))
+
+
+def replace_link(directory: Path, old_url: str, new_url: str) -> None:
+    """Change the link if it's `old_url`. This never creates the file, which would make a concurrent destroy fail."""
+    with suppress(OSError), live_view_path(directory).open("r+", errors="replace") as file:
+        if file.read() == _contents(directory, old_url):
+            file.seek(0)
+            file.write(_contents(directory, new_url))
+            file.truncate()
+
+
+def _contents(directory: Path, url: str) -> str:
+    return f"{url}\n{directory.name}\n"

@@ -34,6 +34,15 @@ def test_new_cluster_with_the_same_name_is_not_mistaken_for_the_old_one(attachme
         attachment.catch_up()
 
 
+def test_deleted_link_is_not_recreated_during_a_destroy(attachment):
+    link = attachment.cluster.directory / "live-view"
+    with attachment:
+        assert link.read_text() == "http://ui\nc\n"
+        link.unlink()
+        attachment.catch_up()
+    assert not link.exists()
+
+
 def test_only_the_owner_serves_restart_requests(attachment):
     request = attachment.cluster.directory / "requests" / "n1"
     request.parent.mkdir()

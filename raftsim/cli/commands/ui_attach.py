@@ -7,7 +7,7 @@ from contextlib import suppress
 from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.agent.process import DEAD
 from raftsim.base.errors import failing
-from raftsim.cli.attach import attach
+from raftsim.cli.commands.attach import attach
 from raftsim.cli.commands.cluster_shared import open_cluster
 from raftsim.cli.printing.cluster_output import cluster_command
 from raftsim.cli.printing.results import announce

@@ -84,6 +84,19 @@ def test_dashboard_follows_a_cluster_that_grows_stops_and_is_destroyed(home: Pat
 
 
 @pytest.mark.integration
+def test_dashboard_attaches_to_a_demo(home: Path) -> None:
+    with running("demo", "-nodes=1", "-http-port=0", "-rpc-port=0", real=True) as demo:
+        demo.wait_for("Ctrl-C to stop")
+        with PseudoTerminal((*COMMAND, "ui", "-attach"), RAFTSIM_HOME=str(home)) as terminal:
+            terminal.wait_for("Healthy")
+            press(terminal, "k", "✓ ok  Killed n1")
+            press(terminal, "r", "✓ ok  Restarted n1")
+            demo.wait_for("n1  RESTARTED")
+            assert demo.end(signal.SIGINT) == 0
+            assert_exits(terminal, "was destroyed")
+
+
+@pytest.mark.integration
 def test_status_page_links_to_a_web_ui_that_is_still_attached() -> None:
     with started("-nodes=1"):
         assert "raftsim ui -attach -name=kept" in status_page()
