@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from math import inf
 from typing import Final
 
+from raftsim.machine.sessions import REGISTER_PREFIX
 from raftsim.raft.roles import LEADER
 from raftsim.server.pending_requests import (
     ASKED,
@@ -113,6 +114,8 @@ class Waiting(Promises):
             self._report(WATCHES, received.server, f"ended a waiting blocking query with '{outcome.reason}'")
 
     def _check_full(self, received: Received, command: Command) -> None:
+        if command.data.startswith(REGISTER_PREFIX):
+            return  # The leader adds to a session's registration, so the entry is larger than the command.
         raft = received.node.raft
         size = sum(entry.size for entry in raft.log.slice(raft.commit, raft.log.last_index))
         limit = raft.settings.max_uncommitted_bytes
