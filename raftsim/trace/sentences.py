@@ -135,7 +135,7 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "chunk": "a snapshot chunk",
     },
     "content": {  # the contents of a log entry
-        "kind 0": "a new leader's no-op",
+        "kind 0": "a new leader's empty entry",
         "kind 1": "{data:command}",
         "kind 2": "a configuration",
         "kind 3": "a restore step",

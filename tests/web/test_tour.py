@@ -26,6 +26,7 @@ SOLUTIONS = {  # the servers to touch
     "figure-8": "follower follower follower same",
     "membership": "n2 n3 leader",
     "reads": "follower same leader",
+    "remove-dead-peer": "n2 n4 n5",
 }
 
 

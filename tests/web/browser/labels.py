@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from playwright.async_api import Page
 
+from tests.web.browser.look import open_panels
+
 SIZES = ((390, 844), (1024, 768), (1440, 900), (1920, 1080))
 # Records the box of each text that's drawn on a canvas, until the canvas is cleared.
-_RECORD_CANVAS_TEXT = """() => {
+RECORD_CANVAS_TEXT = """() => {
   const prototype = CanvasRenderingContext2D.prototype;
   if (prototype.isRecorded) return;
   const {fillText, clearRect} = prototype;
@@ -19,7 +21,8 @@ _RECORD_CANVAS_TEXT = """() => {
     const [size, matrix] = [this.measureText(text), this.getTransform()];
     const from = matrix.transformPoint({x: x - size.actualBoundingBoxLeft, y: y - size.actualBoundingBoxAscent});
     const to = matrix.transformPoint({x: x + size.actualBoundingBoxRight, y: y + size.actualBoundingBoxDescent});
-    this.canvas.texts?.push({text, x: from.x, y: from.y, width: to.x - from.x, height: to.y - from.y});
+    const isMessage = this.canvas.id !== "diagram" && this.font.includes(" 10px");
+    this.canvas.texts?.push({text, isMessage, x: from.x, y: from.y, width: to.x - from.x, height: to.y - from.y});
     fillText.call(this, text, x, y);
   };
 }"""
@@ -34,9 +37,8 @@ _PROBLEMS = """async () => {
 
   for (const canvas of document.querySelectorAll("#ring canvas, #diagram")) {
     const frame = canvas.getBoundingClientRect();
-    for (const {text, x, y, width, height} of canvas.checkVisibility() ? canvas.texts : []) {
-      const isMessage = canvas.id !== "diagram" && /^[A-Za-z][+\u2212]?$/.test(text);  // messages may pass each other
-      if (!isMessage) add(text, new DOMRect(frame.x + x, frame.y + y, width, height), frame);
+    for (const {text, isMessage, x, y, width, height} of canvas.checkVisibility() ? canvas.texts : []) {
+      if (!isMessage) add(text, new DOMRect(frame.x + x, frame.y + y, width, height), frame);  // messages may pass
     }
   }
   const ring = document.querySelector("#ring svg:last-of-type");
@@ -72,16 +74,13 @@ async def label_problems(page: Page) -> list[str]:
 
     Text with an ellipsis and a tooltip is treated as readable, and so is text that the user can scroll to.
     """
-    await page.evaluate(_RECORD_CANVAS_TEXT)
+    await page.evaluate(RECORD_CANVAS_TEXT)
     problems = []
     for width, height in SIZES:
         await page.set_viewport_size({"width": width, "height": height})
-        tabs = page.locator(".tabs button:visible", has_text="Logs").or_(
-            page.locator(".tabs button:visible", has_text="Messages")
-        )
-        for tab in await tabs.all() or [None]:
-            if tab:
-                await tab.click()
+        await page.evaluate("() => new Promise(requestAnimationFrame)")  # the tabs follow the new width
+        for panel in ("Logs", "Messages"):
+            await open_panels(page, panel)
             problems += [f"{width}x{height}: {problem}" for problem in await page.evaluate(_PROBLEMS)]
         if await page.evaluate("document.documentElement.scrollWidth") > width:
             problems.append(f"{width}x{height}: the page scrolls sideways")

@@ -1,4 +1,4 @@
-"""Checks for every page: accessibility and width."""
+"""Helpers for every page: opening its panels, and checking its accessibility and width."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from functools import cache
 from importlib.resources import files
 
-from playwright.async_api import Page
+from playwright.async_api import Page, expect
 
 # Of rows that differ only in their text, the first one is checked: a list can have hundreds.
 RUN = """async rules => {
@@ -34,6 +34,14 @@ async def assert_accessible(page: Page, rules: Sequence[str] = RULES) -> None:
     found = await page.evaluate(RUN, rules)
     faults = [f"{rule['id']}: {node['html']} {node['failureSummary']}" for rule in found for node in rule["nodes"]]
     assert not faults, "\n".join(faults)
+
+
+async def open_panels(page: Page, *names: str) -> None:
+    for name in names:
+        tab = page.get_by_role("navigation", name="Panels").get_by_role("button", name=name)
+        if await tab.get_attribute("aria-pressed") != "true":
+            await tab.click()
+        await expect(tab).to_have_attribute("aria-pressed", "true")
 
 
 async def assert_fits(page: Page) -> None:

@@ -51,14 +51,26 @@ def rule(page: Page) -> None:
 
 
 def peer_removal(page: Page) -> None:
-    """Capture a dead peer's removal, with that peer's outdated configuration."""
-    page.set_viewport_size({"width": 1440, "height": 950})
-    open_run(page, "remove-dead-peer", "-seed=5")
-    page.locator("#told").get_by_role("button", name="responds to “remove").first.click()
-    page.locator("#ring .removed").press("Enter")
-    page.locator("#ring .removed").blur()
-    expect(page.locator("#configuration")).to_contain_text("Out of date")
-    page.screenshot(path=FOLDER / "peer-removal.png")
+    """Capture a demo cluster after killing its leader from the web UI, and again after removing that peer."""
+    page.set_viewport_size({"width": 1366, "height": 768})
+    with subprocess.Popen([*RAFTSIM, "demo", "-http-port=0", "-rpc-port=0"], stdout=subprocess.PIPE, text=True) as demo:
+        try:
+            assert demo.stdout is not None
+            page.goto(next(line.split()[-1] for line in demo.stdout if "Web UI:" in line))
+            expect(page.locator("#headline")).to_contain_text("3/3")
+            page.get_by_role("button", name="Write").click()
+            expect(page.locator("#rows .applied .command")).to_have_count(3)
+            for button, part, text, name in (
+                ("Kill the leader", "#result", "could commit", "live"),
+                ("Remove", "#change-response", "200 OK", "peer-removal"),
+            ):
+                page.locator(".next", has_text=button).click()
+                expect(page.locator(part)).to_contain_text(text)
+                expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")  # slow motion is over
+                page.mouse.move(0, 0)
+                page.screenshot(path=FOLDER / f"{name}.png")
+        finally:
+            demo.terminate()
 
 
 SCENES = {  # the caption of the stop to capture in each lecture
@@ -116,28 +128,6 @@ def tour(page: Page) -> None:
     page.screenshot(path=FOLDER / "tour.png")
 
 
-def live(page: Page) -> None:
-    """Capture a demo cluster after killing its leader from the web UI."""
-    leader = page.get_by_role("button", name=re.compile(r"^n\d, leader"))
-    with subprocess.Popen([*RAFTSIM, "demo", "-http-port=0", "-rpc-port=0"], stdout=subprocess.PIPE, text=True) as demo:
-        try:
-            assert demo.stdout is not None
-            page.goto(next(line.split()[-1] for line in demo.stdout if "Web UI:" in line))
-            for value in range(1, 5):
-                expect(page.get_by_label("Value")).to_have_value(str(value))
-                page.get_by_role("button", name="Write").click()
-            expect(page.locator("#rows .command")).to_have_count(12)
-            leader.click(button="right")
-            page.get_by_role("button", name="Kill").press("x")
-            expect(page.get_by_role("button", name=re.compile(r"^n\d, down"))).to_be_visible()
-            expect(leader).to_be_visible(timeout=30_000)  # the web UI shows the election in slow motion
-            expect(page.locator("#done")).to_contain_text("Killed")
-            expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")
-            page.screenshot(path=FOLDER / "live.png")
-        finally:
-            demo.terminate()
-
-
 def report(page: Page) -> None:
     with TemporaryDirectory() as directory:
         file = Path(directory) / "run.html"
@@ -153,7 +143,6 @@ PICTURES = {
     "peer-removal": peer_removal,
     "lecture": lecture,
     "tour": tour,
-    "live": live,
     "report": report,
 }
 

@@ -13,7 +13,7 @@ from playwright.async_api import expect
 from raftsim.scenario.language.load import load
 from raftsim.scenario.record_replay import run_traced
 from raftsim.web.page_server import PageServer
-from tests.web.browser.look import assert_accessible, assert_fits
+from tests.web.browser.look import assert_accessible, assert_fits, open_panels
 from tests.web.browser.visit import Visit
 
 FIGURE_8 = Path(__file__).parents[3] / "scenarios" / "figure-8.yaml"
@@ -121,12 +121,13 @@ async def test_invariant_holds_once_there_is_something_to_check(visit: Visit, al
 
 async def test_clicking_an_entry_finds_its_events(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=400")
+    await open_panels(page, "Logs")
     index, told = page.get_by_role("button", name="2", exact=True), page.locator("#told button")
     await index.press("Enter")
     await expect(index).to_be_focused()
     await expect(index).to_have_attribute("aria-pressed", "true")
     await expect(page.get_by_role("searchbox")).to_have_value("entry:2")
-    await expect(told.first).to_contain_text("n1 writes to disk: entry 2 (term 1): a new leader's no-op")
+    await expect(told.first).to_contain_text("n1 writes to disk: entry 2 (term 1): a new leader's empty entry")
     for what in ("n1 sends n2 entry 2", "n2 receives entry 2", "applies entry 2"):
         await expect(told.filter(has_text=what).first).to_be_attached()
     await assert_accessible(page)

@@ -15,13 +15,13 @@ from raftsim.web.page_server import PageServer
 from tests.docs.pages import DOCS
 from tests.scenario.interactive.serving import remembered
 from tests.web.browser.labels import label_problems
-from tests.web.browser.look import assert_accessible, assert_fits
+from tests.web.browser.look import assert_accessible, assert_fits, open_panels
 from tests.web.browser.visit import Visit
 
 SCREENS = {  # the parts that fit on the screen
-    (1280, 720): ("#headline", "#bar", "#ring", "#rows", "#diagram", "#verbs button", "#request", "#told"),
+    (1280, 720): ("#headline", "#bar", ".tabs", "#ring", "#verbs button", "#request", "#told"),
     (1024, 576): ("#headline", "#bar", "#ring", "#verbs button", "#request", "#told"),
-    (390, 844): ("#headline", "#ring", "#verbs button", "#request", "#bar"),
+    (390, 844): ("#headline", "#ring", "#verbs button", "#request", "#told"),
 }
 TOP_EVENT_IS_WHOLE = """() => {
   const list = document.querySelector("#told");
@@ -71,6 +71,7 @@ async def test_main_panels_still_fit_after_writes_and_faults(visit: Visit, serve
             await expect(page.locator("#done")).to_contain_text("a majority committed it")
             await page.get_by_role("button", name="Kill the leader").click()
             await expect(page.locator("#result")).to_contain_text("no leader for")
+            await open_panels(page, "Logs", "Messages", "Why")
             await page.keyboard.press("2")
             await expect(page.locator("#whom")).to_be_visible()
             for part in ("#cluster", "#logs", "#timeline", "#actions", "#further", "#story", "#rows tr:last-child td"):
@@ -80,6 +81,21 @@ async def test_main_panels_still_fit_after_writes_and_faults(visit: Visit, serve
             await visit.leave()
     finally:
         await asyncio.to_thread(stack.close)
+
+
+async def test_other_panels_are_a_click_away_and_stay_in_the_link(visit: Visit, address: str) -> None:
+    page = await visit(address)
+    await expect(page.locator("#told")).to_be_visible()
+    panels = {"Logs": "#rows", "Why": "#why", "Messages": "#diagram", "Checks": "#verdict"}
+    for name, part in panels.items():
+        await expect(page.locator(part)).to_be_hidden()
+        await open_panels(page, name)
+        await expect(page.locator(part)).to_be_in_viewport()
+    await page.get_by_role("navigation").get_by_role("button", name="Logs").click()
+    await page.reload()
+    await expect(page.locator("#diagram")).to_be_visible()
+    await expect(page.locator("#rows")).to_be_hidden()
+    assert await page.get_by_label("Speed").locator("option").count() <= 7
 
 
 async def test_long_headline_does_not_move_the_buttons(visit: Visit, address: str) -> None:

@@ -15,7 +15,7 @@ from raftsim.scenario.language.load import load
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_context import Line
 from tests.web.browser import live
-from tests.web.browser.look import assert_accessible, assert_fits
+from tests.web.browser.look import assert_accessible, assert_fits, open_panels
 from tests.web.browser.visit import Visit
 
 pytestmark = pytest.mark.live
@@ -82,6 +82,7 @@ async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, a
     await expect(page.locator("#clock")).to_have_text("now")
     await page.keyboard.press(third[1])
     await click_action(page, "Read", f"Read web/x = alice through {third}.")
+    await open_panels(page, "Checks")
     # A server's events can reach the web UI later than its response.
     await expect(page.get_by_text("Requests so far: 2 ok, 0 refused, 0 unknown, 0 pending.")).to_be_visible()
     await page.get_by_role("button", name="Check the client history").click()

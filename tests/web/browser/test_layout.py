@@ -12,6 +12,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.record_replay import run_traced
 from raftsim.web.page_server import PageServer
 from tests.web.browser.labels import label_problems
+from tests.web.browser.look import open_panels
 from tests.web.browser.visit import Visit
 
 LONG_KEY = "app/config/database/primary-connection"
@@ -61,6 +62,7 @@ async def test_long_names_and_values_are_not_clipped(visit: Visit, tmp_path: Pat
 async def test_recorded_run_fits_on_the_first_screen_and_shows_its_values(visit: Visit, tmp_path: Path) -> None:
     with PageServer(0, record(tmp_path / "run.jsonl", 5)) as server:
         page = await open_at_end(visit, server.url)
+        await open_panels(page, "Logs", "Messages", "Why")
         for panel in ("#cluster", "#logs", "#timeline", "#story", "#causes"):
             await expect(page.locator(panel)).to_be_in_viewport(ratio=1)
         await expect(page.locator("#rows .write", has_text="x=5")).to_have_count(5)

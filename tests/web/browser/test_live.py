@@ -12,7 +12,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.trace.file import Header
 from raftsim.web.page_server import PageServer
-from tests.web.browser.look import assert_accessible
+from tests.web.browser.look import assert_accessible, open_panels
 from tests.web.browser.visit import Visit
 
 pytestmark = pytest.mark.live
@@ -38,6 +38,7 @@ async def test_leader_kill_and_restart(visit: Visit, cluster: LocalCluster, addr
     await expect(clock).to_have_text("now")
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
     await page.evaluate(COUNT_TONES)
+    await open_panels(page, "Checks")
     await page.get_by_label("sound").check()
     await expect(page.locator("body")).to_have_attribute("data-tones", "1")  # the checkbox plays an example
     killed = cluster.kill("leader")

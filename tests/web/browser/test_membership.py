@@ -27,7 +27,7 @@ from raftsim.web.page_server import PageServer
 from tests.scenario.interactive.serving import remembered
 from tests.web.browser.labels import label_problems
 from tests.web.browser.live import running
-from tests.web.browser.look import assert_accessible
+from tests.web.browser.look import assert_accessible, open_panels
 from tests.web.browser.visit import Visit
 
 # Records what's on the screen during slow motion, which may be over before the test looks.
@@ -87,6 +87,7 @@ async def page(visit: Visit, servers: Servers) -> AsyncIterator[Page]:
     await expect(page.get_by_role("button", name=re.compile(r"^n\d, leader"))).to_be_visible()
     await servers.do(transfer="n2")
     await page.get_by_role("button", name="Write").click()
+    await open_panels(page, "Logs")
     await expect(page.locator("#rows .applied .command")).to_have_count(3)
     await expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")
     await page.evaluate(WATCH_SLOW_MOTION)
@@ -135,6 +136,28 @@ async def test_removal_commits(page: Page, servers: Servers) -> None:
     await expect(page.locator("#membership")).to_be_hidden()
 
 
+async def test_highlighted_actions_lead_through_a_removal(page: Page) -> None:
+    await page.get_by_role("navigation").get_by_role("button", name="Logs").click()  # back to the first screen
+    await page.set_viewport_size({"width": 1366, "height": 768})
+    highlighted = page.locator("#actions .next")
+    for label in ("Kill the leader", "Remove n2"):
+        await expect(highlighted).to_have_text([label])
+        await highlighted.click()
+    await expect(page.locator("#change-response")).to_contain_text("200 OK")
+    await expect(highlighted).to_have_text(["Add a voter"])  # killing one of two voters would end the quorum
+    await expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")
+    await expect(page.locator("#membership")).to_be_in_viewport(ratio=1)
+    events = page.locator("#told .in-change")
+    await expect(events).to_contain_text(["request to remove n2", "proposes", "commits", "responds"])
+    for width, height in ((1366, 768), (390, 844)):
+        await page.set_viewport_size({"width": width, "height": height})
+        for event in await events.all():
+            await expect(event).to_be_in_viewport(ratio=0.95)
+        await expect(highlighted).to_be_in_viewport(ratio=1)
+    await highlighted.click()
+    await expect(highlighted).to_have_text(["Kill the leader"])
+
+
 async def test_removal_is_refused(page: Page, servers: Servers) -> None:
     await servers.do(crash="n3")
     path, status = await servers.remove("n1", via="n2")
@@ -178,6 +201,7 @@ async def test_change_is_accessible_and_fits_every_window(page: Page, servers: S
 @pytest.mark.parametrize("servers", ["simulated"], indirect=True)
 async def test_space_bar_pauses_after_a_click_and_activates_a_keyboard_focus(page: Page) -> None:
     play = page.locator("#play")
+    await open_panels(page, "Messages")
     await page.keyboard.press("1")
     kill = page.get_by_role("button", name="Kill", exact=True)
     for control in (kill, page.get_by_text("More actions"), page.get_by_text("Heartbeats", exact=True)):

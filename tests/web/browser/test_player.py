@@ -17,7 +17,7 @@ from raftsim.scenario.record_replay import run_traced
 from raftsim.web.page_server import PageServer
 from tests.trace import runs
 from tests.web.browser.evil import EVIL, with_markup
-from tests.web.browser.look import COLOR_RULES, assert_accessible, assert_fits
+from tests.web.browser.look import COLOR_RULES, assert_accessible, assert_fits, open_panels
 from tests.web.browser.visit import Visit
 
 FIGURE_8 = Path(__file__).parents[3] / "scenarios" / "figure-8.yaml"
@@ -88,7 +88,7 @@ async def test_finding_the_point_of_no_return(visit: Visit, url_with_token: str)
             "88 msn5 has synced its disk up to write 4",
             "From here, the run can still pass if the remaining steps are skipped.",
             "90 msn5 is killed",
-            "90 msn5 is down (disk intact up to write 4)",
+            "90 msn5 is down",
             "From here on, every variation failed.",
         ]
     )
@@ -169,7 +169,7 @@ async def test_all_playback_controls(visit: Visit, address: str) -> None:
     await page.get_by_role("button", name="Jump to").click()
     await page.get_by_role("button", name="Next fault").click()
     await expect(page.locator("#what")).to_contain_text("messages (append) from n1 to n3, n4, n5 are held")
-    await page.get_by_role("button", name="n1 is down (").first.click()
+    await page.get_by_role("button", name="n1 is down").first.click()
     await expect(page.get_by_role("button", name="n1, down")).to_be_visible()
     await page.keyboard.press("Home")
     await expect(page.locator("#what")).to_have_text("Nothing has happened yet.")
@@ -177,7 +177,7 @@ async def test_all_playback_controls(visit: Visit, address: str) -> None:
     await expect(page.locator("#what")).to_have_text("n1 commits up to entry 3 as leader in term 3")
     await page.get_by_role("slider", name="Playback position").fill("0")
     await at_event(page, 10)  # all events at the start of the run
-    await page.get_by_label("Speed").select_option("1000")
+    await page.get_by_label("Speed").select_option("100")
     await page.keyboard.press("Space")
     await at_event(page, 304)
     await expect(page).to_have_url(f"{address}#event=304&server=n2")
@@ -203,7 +203,7 @@ async def test_no_animation_with_reduced_motion(visit: Visit, address: str) -> N
     await at_event(page, 300)
     await page.keyboard.press("Home")
     await at_event(page, 0)
-    await page.get_by_label("Speed").select_option("50")
+    await page.get_by_label("Speed").select_option("10")
     await page.keyboard.press("Space")
     await at_event(page, 304)
 
@@ -252,6 +252,8 @@ async def test_every_view_is_accessible(visit: Visit, address: str, width: int) 
     """Check both the light and dark color schemes."""
     page = await visit(address, width=width)
     await expect(page.get_by_role("alert")).to_be_visible()
+    if width > 1000:
+        await open_panels(page, "Messages", "Checks")
     for panel in PANELS if width < 1000 else ("",):
         if panel:
             await page.get_by_role("navigation").get_by_role("button", name=panel).click()
@@ -273,6 +275,7 @@ async def test_client_history_is_checked(visit: Visit, tmp_path: Path) -> None:
     run_traced(load(str(REPRODUCERS / f"{bug}.yaml")), 1, lambda _: None, str(path), mutant_runner(bug), bug)
     with served(path) as server:
         page = await visit(server.url)
+        await open_panels(page, "Checks")
         await page.get_by_role("button", name="Check the client history").click()
         seen = page.locator("#seen")
         await expect(seen.locator("p")).to_have_text("✖ Not linearizable. No ordering explains these 2 operations:")

@@ -14,6 +14,7 @@ from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.record_replay import run_traced
 from raftsim.web.page_server import PageServer
+from tests.web.browser.labels import RECORD_CANVAS_TEXT
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
@@ -44,6 +45,23 @@ UNREADABLE = """() => {
     if (left < panel.left || right > panel.right) found.push(`${data}: cut`);
   }
   return found;
+}"""
+
+# Returns each message's label, with the servers, names, and other messages that cover it.
+MESSAGE_LABELS = """async () => {
+  for (let frame = 0; frame < 2; frame++) await new Promise(requestAnimationFrame);
+  const canvas = document.querySelector("#ring canvas");
+  const {x: left, y: top} = canvas.getBoundingClientRect();
+  const messages = canvas.texts.filter(({isMessage}) => isMessage)
+    .map(({text, x, y, width, height}) => ({text, box: new DOMRect(left + x, top + y, width, height)}));
+  const servers = [...document.querySelectorAll(".server")].flatMap(server =>
+    [...server.querySelectorAll(".shape, .name, .role")].map(part => {
+      const [{x, y, width, height}, {a, d, e, f}] = [part.getBBox(), part.getScreenCTM()];
+      return {text: server.dataset.name, box: new DOMRect(a * x + e, d * y + f, a * width, d * height)};
+    }));
+  const meet = (a, b) => a.left < b.right - 1 && b.left < a.right - 1 && a.top < b.bottom - 1 && b.top < a.bottom - 1;
+  const covering = one => [...servers, ...messages].filter(other => other !== one && meet(one.box, other.box));
+  return messages.map(one => [one, ...covering(one)].map(({text}) => text));
 }"""
 
 
@@ -117,6 +135,22 @@ async def test_lesson_fits_on_small_screens(visit: Visit, address: str) -> None:
     await assert_accessible(page)
 
 
+@pytest.mark.parametrize("lesson", ["election", "split-vote", "conflict", "figure-8", "membership", "remove-dead-peer"])
+async def test_paused_messages_are_not_covered(visit: Visit, address: str, lesson: str) -> None:
+    """Step backward, which has no animation. Reduced motion would move every message to the middle of its link."""
+    page = await visit(address.replace("#", f"?tour={lesson}#") + "&stop=0.99")
+    progress = page.locator("#tour-progress")
+    await expect(progress).to_contain_text(" of ")
+    await page.evaluate(RECORD_CANVAS_TEXT)
+    labels = []
+    for stop in range(int((await progress.inner_text()).split()[0]) - 1, 0, -1):
+        await page.keyboard.press("PageUp")
+        await expect(progress).to_have_text(re.compile(f"^{stop} of"))
+        labels += [(stop, *label) for label in await page.evaluate(MESSAGE_LABELS)]
+    assert labels
+    assert [label for label in labels if len(label) > 2] == []
+
+
 async def test_question_offers_answers(visit: Visit, address: str) -> None:
     page = await visit(f"{address}&stop=2.1")
     await visit.reduce_motion(page)
@@ -137,7 +171,7 @@ async def test_exiting_and_finishing_the_tour(visit: Visit, address: str) -> Non
     moment = await page.locator("#what").inner_text()
     await page.reload()
     await expect(page.locator("#what")).to_have_text(moment)  # the run stays
-    await page.goto(f"{address}&stop=8.99")
+    await page.goto(f"{address}&stop=9.99")
     await page.get_by_role("button", name="Finish the tour").click()
     await expect(page.get_by_role("link", name="Play the part of a server")).to_be_visible()
     await assert_accessible(page)

@@ -18,7 +18,7 @@ from raftsim.trace.file import TraceReader
 from raftsim.web.page_server import PageServer
 from tests.scenario.interactive.serving import remembered
 from tests.web.browser.conftest import ON_PYODIDE
-from tests.web.browser.look import assert_accessible, assert_fits
+from tests.web.browser.look import assert_accessible, assert_fits, open_panels
 from tests.web.browser.visit import Visit
 
 STEPS = 50  # events after which there must have been a heartbeat
@@ -99,7 +99,7 @@ async def test_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
     await expect(leader).not_to_be_visible()
     await page.keyboard.press("Shift+A")
     await expect(page.locator("#done")).to_have_text(re.compile("Adjusted the clock on n[123]."))
-    await page.locator("#speed").select_option("2")
+    await page.locator("#speed").select_option("1")
     await expect(play).to_have_attribute("aria-pressed", "true")
     await expect(leader).to_be_visible()  # perhaps the third server: it may refuse a vote so soon after the crash
     await expect(live).to_have_attribute("aria-pressed", "true")
@@ -108,6 +108,7 @@ async def test_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
         await page.get_by_role("link", name="Replay from the start").click()
     played = await opening.value
     await expect(played.get_by_role("heading", name="by-hand")).to_be_visible()
+    await open_panels(played, "Checks")
     await expect(played.get_by_role("button", name="What if Raft had a bug?")).to_be_visible()
 
 

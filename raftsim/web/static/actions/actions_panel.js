@@ -8,10 +8,11 @@ import { byId, focusInside, h, setAttributes, setText } from "../page/dom.js";
 import { doStep, fetchActions } from "../page/server_requests.js";
 import { urlValue } from "../page/url_state.js";
 import { lastOutage } from "../run/outage.js";
-import { LEADER_ACTIONS, repairs, splitVote } from "./cluster_actions.js";
+import { KILL_LEADER, LEADER_ACTIONS, repairs, splitVote } from "./cluster_actions.js";
 import { cancelLast, doAfterDelay } from "./delayed_actions.js";
 import { showFaults } from "./fault_list.js";
 import { MessageControls } from "./message_controls.js";
+import { nextStep } from "./next_step.js";
 import { PartitionControls } from "./partition_controls.js";
 import { ReadOnlyNotice } from "./read_only_notice.js";
 import { faultActions, nextLeader, serverActions, timeOut } from "./server_actions.js";
@@ -33,6 +34,7 @@ export class ActionsPanel {
   /** All steps so far, as a scenario. */
   #script = "";
   #drawn = "";
+  #drawnSuggestions = "";
   #faults = 0;
   /** Set if the backend doesn't allow any actions. @type {ReadOnlyNotice | undefined} */
   #readOnly;
@@ -116,6 +118,7 @@ export class ActionsPanel {
     const key = `${chosen} ${server && statusText(server)} ${this.#actions.map(({ label }) => label)} ${run.names.ids.size}`;
     if (key !== this.#drawn) this.#drawActions(chosen, run, server ? statusText(server) : "");
     this.#drawn = key;
+    this.#drawNextStep(nextStep(run, chosen, Object.keys(this.#holds).length > 0));
     this.#messageControls?.draw(moment, this.#holds);
     this.#partitionControls?.draw(moment);
     this.#focusActions();
@@ -151,6 +154,29 @@ export class ActionsPanel {
     setAttributes(byId("links"), { hidden: !chosen });
   }
 
+  /**
+   * Show the advice, add buttons for the suggested actions that don't have one, and highlight the first.
+   * @param {import("./next_step.js").NextStep} next
+   */
+  #drawNextStep({ advice, actions, repairsAll }) {
+    const suggested = actions.filter(({ step }) => this.#isOffered(step));
+    const steps = this.#actions.map(({ step }) => JSON.stringify(step));
+    // A selected server has its own Kill button.
+    const added = suggested.filter((action) => action !== KILL_LEADER && !steps.includes(JSON.stringify(action.step)));
+    const drawn = String(added.map(({ label }) => label));
+    if (drawn !== this.#drawnSuggestions) {
+      const hadFocus = byId("suggested").contains(document.activeElement);
+      byId("suggested").replaceChildren(...added.map((action) => this.#button(action, true)));
+      if (hadFocus) byId("advice").focus();
+    }
+    this.#drawnSuggestions = drawn;
+    setText(byId("advice"), advice);
+    const first = suggested[0] && JSON.stringify(suggested[0].step);
+    for (const button of byId("actions").querySelectorAll("[data-step]"))
+      button.classList.toggle("next", button.dataset.step === first);
+    byId("repair").classList.toggle("next", !!repairsAll);
+  }
+
   /** Run a keyboard command, and return whether this panel handled it. @param {string} command */
   handle(command) {
     if (command === "undo") return cancelLast();
@@ -171,16 +197,17 @@ export class ActionsPanel {
     return true;
   }
 
-  /** @param {import("./server_actions.js").ServerAction} action */
-  #button({ label, step, key, irreversible }) {
+  /**
+   * @param {import("./server_actions.js").ServerAction} action
+   * @param {boolean} [namesServer] whether the label says which server it applies to
+   */
+  #button({ label, step, key, irreversible }, namesServer = false) {
     const runNow = () => this.#runStep(label, step);
-    const act = () =>
-      irreversible && this.moment()?.real ? doAfterDelay(`${this.#chosen}: ${label}`, runNow) : runNow();
-    return h(
-      "button",
-      { type: "button", "aria-keyshortcuts": key, title: key && `${label} (${key})`, click: act },
-      label,
-    );
+    const delay = () => doAfterDelay(namesServer ? label : `${this.#chosen}: ${label}`, runNow);
+    const click = () => (irreversible && this.moment()?.real ? delay() : runNow());
+    const title = key && `${label} (${key})`;
+    const attributes = { type: "button", "data-step": JSON.stringify(step), "aria-keyshortcuts": key, title, click };
+    return h("button", attributes, label);
   }
 
   /** Move the focus to a server's actions on Enter or right-click. @param {Event} event */

@@ -13,11 +13,9 @@ import { newestConfig } from "../cluster/quorum.js";
 const CLOCK_JUMP = "5s"; // longer than an election timeout
 const LINK_DELAY = "20ms"; // keeps the vote requests in flight together, even if the clocks don't jump simultaneously
 
+export const KILL_LEADER = { label: "Kill the leader", step: { crash: "leader" }, key: "x" };
 /** The actions offered when no server is selected. @type {import("./server_actions.js").ServerAction[]} */
-export const LEADER_ACTIONS = [
-  { label: "Kill the leader", step: { crash: "leader" }, key: "x" },
-  { label: "Isolate the leader", step: { isolate: "leader" }, key: "i" },
-];
+export const LEADER_ACTIONS = [KILL_LEADER, { label: "Isolate the leader", step: { isolate: "leader" }, key: "i" }];
 
 /**
  * Make every server except the leader request votes at the same time. Each one votes for itself, so no candidate gets a
@@ -40,7 +38,7 @@ export function splitVote({ present }) {
 
 /**
  * Clear all link, disk, and clock faults, and resume or restart every member.
- * @param {Run} run @returns {ClusterAction}
+ * @param {Pick<Run, "present" | "names">} run @returns {ClusterAction}
  */
 export function repairs({ present, names }) {
   const { servers, faults, cuts, time } = present;

@@ -120,8 +120,8 @@ export class EntryVariants {
     const digest = this.#entries.get(`${index} ${term}`)?.[variant];
     if (!digest) return null;
     const [kind, digits] = digest.split(" ").map(Number);
-    if (kind === CONFIG) return { kind: "members", key: "", value: "peers" };
-    if (kind === NOOP) return { kind: "no-op", key: "", value: "no-op" };
+    if (kind === CONFIG) return { kind: "members", key: "", value: "peer list" };
+    if (kind === NOOP) return { kind: "no-op", key: "", value: "new leader" };
     const data = this.#writes.get(`${index} ${term} ${variant}`);
     const other = () => ({ key: "", value: data ? command(data) : `${digits >> 1} bytes` });
     return { kind: "command", ...(variableWrite(data ?? "") ?? other()) };

@@ -1,15 +1,16 @@
 /**
  * Draws the messages between servers. When there are many, each link gets a single dot with a count.
  *
- * Heartbeats aren't drawn as letters. At higher playback speeds, they appear as one soft pulse per second from the
+ * Heartbeats have no label. At higher playback speeds, they appear as one soft pulse per second from the
  * leader to each follower that's receiving them.
  */
 
 import { CONFIG } from "../cluster/log.js";
 import { assignment } from "../trace/commands.js";
-import { glyph, HEARTBEAT } from "../trace/messages.js";
-import { colors, drawLine, lessonKind } from "./canvas.js";
+import { HEARTBEAT, messageLabel } from "../trace/messages.js";
+import { colors, drawLine, isPresenting, lessonKind } from "./canvas.js";
 import { RADIUS } from "./geometry.js";
+import { LabelPlacer } from "./label_placer.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 /** @typedef {import("./geometry.js").Point} Point */
@@ -21,16 +22,18 @@ import { RADIUS } from "./geometry.js";
 
 const MAX_DOTS = 40; // message count above which each link gets a single dot
 const OFFSET = 10; // offset that separates the two directions of a link
-const LESSON_OFFSET = 15; // a wider offset for lessons, which label messages with words
+const LESSON_OFFSET = 15; // a wider offset for lessons, whose labels are larger
 const SLOW_FACTOR = 3; // multiple of the usual flight time at which a message is shown pausing halfway
 const PULSE_PERIOD = 3; // a pulse's period, as a multiple of a message's display time
 const PULSE_TRAVEL = 0.7; // the fraction of that period during which the pulse is moving
-const LETTER_SCALE = 2; // scale factor for letters in presentation mode
 const MAX_LABEL_LENGTH = 16;
-const WORD_SCALE = 1.5;
+const PRESENTED_SCALE = 1.5; // scale factor for labels in presentation mode
+const LABEL_RADIUS = 9;
 const FAST_S = 0.05; // longest message display time at which heartbeats don't overlap
 
 const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
+/** Where each label was last drawn, so that a click finds it. Keyed by event number. @type {Map<number, Point>} */
+const labelPoints = new Map();
 
 /** Keyed by message type. @type {Record<string, string>} */
 const COLORS = { Vote: "candidate", Append: "leader", Install: "committed", TimeoutNow: "accent" };
@@ -45,32 +48,36 @@ export function draw(context, moment, points) {
   context.font = "700 10px system-ui, sans-serif";
   context.textAlign = "center";
   if (moment.seen_s > FAST_S) drawPulses(context, moment, points);
+  // Moving labels may pass each other, since they would jump if they had to make way.
+  const placer = new LabelPlacer([...points.values()], !moment.playing);
+  const labels = [];
+  labelPoints.clear();
+  const scale = isPresenting() ? PRESENTED_SCALE : 1;
   for (const dot of dots(moment)) {
     const [from, to] = [points.get(dot.src), points.get(dot.dst)];
     if (!from || !to) continue;
-    const point = pointBetween(from, to, dot.count > 1 ? 0.5 : progress(moment, dot.seq), offset);
+    const fraction = dot.count > 1 ? 0.5 : progress(moment, dot.seq);
+    const along = (/** @type {number} */ fraction) => pointBetween(from, to, fraction, offset);
     const text = dot.count > 1 && run.letter(dot.seq) !== HEARTBEAT ? String(dot.count) : messageText(run, dot.seq);
     const isRequest = run.event(dot.seq).fields.type === "Append";
-    if (text !== HEARTBEAT) drawLetter(context, pointBetween(from, to, 0, offset), point, run, dot.seq, text);
-    else if (isRequest || lessonKind() !== "plain") drawHeartbeat(context, point, isRequest);
+    if (text !== HEARTBEAT) {
+      const point = placer.place(along, fraction, scale * straightHalf(context, text), scale * LABEL_RADIUS);
+      labelPoints.set(dot.seq, point);
+      labels.push(() => drawLabel(context, point, run, dot.seq, text, scale));
+      drawTrail(context, along(0), point, run, dot.seq);
+    } else if (isRequest || lessonKind() !== "plain") drawHeartbeat(context, along(fraction), isRequest);
   }
+  for (const drawOnTop of labels) drawOnTop();
 }
 
-/**
- * Return a message's label. This is normally a letter, but the guided tour uses words so that it doesn't need a legend.
- * @param {import("../run/run.js").Run} run @param {number} seq
- */
+/** Return a message's label, or `HEARTBEAT` to draw it as a dot. @param {import("../run/run.js").Run} run @param {number} seq */
 function messageText(run, seq) {
   if (run.letter(seq) === HEARTBEAT) return HEARTBEAT;
   const { fields } = run.event(seq);
-  const { letter, result } = glyph(fields);
-  const kind = lessonKind();
-  if (!kind) return changeText(run, fields) || letter + result;
-  if (fields.type === "Vote") return "vote?";
-  if (fields.type === "VoteReply") return fields.granted ? "yes" : "no";
   const write = fields.type === "Append" && assignment(String(fields.entries.at(-1).data));
-  if (write || kind === "plain") return write || HEARTBEAT; // the opening lessons only show writes
-  return fields.type === "Append" ? "entry" : { "+": "ok", "−": "no", "": letter }[result];
+  // The opening lessons only show votes and writes.
+  if (lessonKind() === "plain" && !fields.type.startsWith("Vote")) return write || HEARTBEAT;
+  return changeText(run, fields) || write || messageLabel(fields);
 }
 
 /**
@@ -85,37 +92,52 @@ function changeText({ changes }, { type, entries, prev_index, ok, index, term })
   return label.length > MAX_LABEL_LENGTH ? `entry ${prev_index + 1 + offset}` : label;
 }
 
+/** @param {import("../run/run.js").Run} run @param {number} seq */
+function messageStyle(run, seq) {
+  const { type } = run.event(seq).fields;
+  const isLost = run.kind(run.arrival(seq)) === "drop";
+  const color = colors()[isLost ? "fault" : (COLORS[type.replace("Reply", "")] ?? "follower")];
+  return { color, isReply: type.endsWith("Reply") };
+}
+
+/** Return half the length of a label's straight section. @param {CanvasRenderingContext2D} context @param {string} text */
+const straightHalf = (context, text) => Math.max(0, context.measureText(text).width / 2 - 5);
+
 /**
  * @param {CanvasRenderingContext2D} context @param {Point} start @param {Point} point
- * @param {import("../run/run.js").Run} run @param {number} seq @param {string} text
+ * @param {import("../run/run.js").Run} run @param {number} seq
  */
-function drawLetter(context, start, point, run, seq, text) {
-  const { fields } = run.event(seq);
-  const { reply } = glyph(fields);
-  const isLost = run.kind(run.arrival(seq)) === "drop";
-  const color = colors()[isLost ? "fault" : (COLORS[fields.type.replace("Reply", "")] ?? "follower")];
+function drawTrail(context, start, point, run, seq) {
+  const { color, isReply } = messageStyle(run, seq);
   context.strokeStyle = color;
   context.lineWidth = 1;
   context.globalAlpha = 0.35;
-  context.setLineDash(reply ? [2, 3] : []);
+  context.setLineDash(isReply ? [2, 3] : []);
   drawLine(context, start, point);
+  context.setLineDash([]);
+}
+
+/**
+ * @param {CanvasRenderingContext2D} context @param {Point} point
+ * @param {import("../run/run.js").Run} run @param {number} seq @param {string} text @param {number} scale
+ */
+function drawLabel(context, point, run, seq, text, scale) {
+  const { color, isReply } = messageStyle(run, seq);
+  const half = straightHalf(context, text);
+  context.strokeStyle = color;
   context.lineWidth = 1.5;
   context.globalAlpha = 1;
-  context.setLineDash([]);
-  const scale = text.length > 2 ? WORD_SCALE : LETTER_SCALE;
-  const size = document.body.hasAttribute("data-presents") ? scale : 1;
-  const half = Math.max(0, context.measureText(text).width / 2 - 5); // half the straight section's length
   context.save();
   context.translate(point.x, point.y);
-  context.scale(size, size);
+  context.scale(scale, scale);
   context.beginPath();
-  context.arc(-half, 0, 9, Math.PI / 2, 1.5 * Math.PI);
-  context.arc(half, 0, 9, -Math.PI / 2, Math.PI / 2);
+  context.arc(-half, 0, LABEL_RADIUS, Math.PI / 2, 1.5 * Math.PI);
+  context.arc(half, 0, LABEL_RADIUS, -Math.PI / 2, Math.PI / 2);
   context.closePath();
-  context.fillStyle = reply ? colors().card : color;
+  context.fillStyle = isReply ? colors().card : color;
   context.fill();
   context.stroke();
-  context.fillStyle = reply ? color : colors()["on-role"];
+  context.fillStyle = isReply ? color : colors()["on-role"];
   context.fillText(text, 0, 3.5);
   context.restore();
 }
@@ -205,8 +227,8 @@ function* visible({ run, state, seq, time, seen_s, since, real }) {
 export function messagePoint(moment, flying, points) {
   const { names } = moment.run;
   const [from, to] = [points.get(names.of(flying.src)), points.get(names.of(flying.dst))];
-  const isDrawn = from && to && flying.seq > moment.run.first;
-  return isDrawn ? pointBetween(from, to, progress(moment, flying.seq)) : null;
+  if (!from || !to || flying.seq <= moment.run.first) return null;
+  return labelPoints.get(flying.seq) ?? pointBetween(from, to, progress(moment, flying.seq));
 }
 
 /**

@@ -1,4 +1,4 @@
-/** The guided tour's lessons: the two opening lessons, then the lectures. All but the first end with a challenge. */
+/** The guided tour's lessons: two opening lessons, the lectures, and a removal. All but the first end with a challenge. */
 
 import { at } from "../cluster/log.js";
 import { oneServer, threeServers } from "./first_minute.js";
@@ -100,12 +100,24 @@ export const LESSONS = [
     },
   },
   ...LECTURES.map((lecture) => ({ ...lecture, stops: quizStops, ...LECTURE_EXTRAS[lecture.name] })),
+  // Links refer to lessons by position, so new lessons go at the end.
+  {
+    name: "remove-dead-peer",
+    title: "Removing a dead peer",
+    run: "dead-peer",
+    stops: quizStops,
+    unnamed: ["term", "log"],
+    task: {
+      prompt: "Get three servers running that still can't accept a write.",
+      isSolved: ({ dead, isAnswered }) => dead === 2 && !isAnswered,
+      takeaway: "A removed server has no vote, even when it's running again. An operator has to add it back.",
+    },
+  },
 ];
 
 /** Maps lesson names from earlier releases to current ones, so old links still work. @type {Record<string, string>} */
 export const RENAMED = {
   "leader-crash": "three-servers",
   "leader-isolated": "conflict",
-  "remove-dead-peer": "membership",
   "without-the-rule": "figure-8",
 };

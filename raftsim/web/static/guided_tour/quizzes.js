@@ -23,6 +23,9 @@ const QUIZZES = [
   { question: "Is it committed", guesses: ["Yes", "No"], correct: "No" },
   { question: "Who votes for it", guesses: ["A majority", "Too few"], correct: "Too few" },
   { question: "How should it respond", guesses: ["Return 5", "Wait"], correct: "Wait" },
+  { question: "How many servers make a majority", guesses: ["Two", "Three"], correct: "Three" },
+  { question: "agree to its removal", guesses: ["Yes", "No"], correct: "No" },
+  { question: "still accept a write", guesses: ["Yes", "No"], correct: "Yes" },
 ];
 
 /**

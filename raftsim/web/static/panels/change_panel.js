@@ -34,7 +34,7 @@ export class ChangePanel {
   draw(moment) {
     const { run, seq } = moment;
     this.#milestone = run.markers.adjacent("membership change", seq + 1, -1);
-    this.#change = run.changes.milestones.get(this.#milestone)?.at(-1)?.change;
+    this.#change = run.changes.changeAt(this.#milestone);
     const change = this.#milestone === this.#closedAt ? undefined : this.#change;
     setAttributes(byId("membership"), { hidden: !change });
     if (!change) return;

@@ -79,10 +79,12 @@ export class EventsPanel {
     const next = events.findIndex((event) => event > seq);
     const current = (next < 0 ? events.length : next) - 1;
     const shown = events.slice(Math.max(0, current - CONTEXT_EVENTS), current + CONTEXT_EVENTS);
-    const key = `${current} ${shown}`;
+    const change = hit ? undefined : run.changes.changeAt(run.markers.adjacent("membership change", seq + 1, -1));
+    const key = `${current} ${shown} ${change?.seqs}`;
     if (key === this.#drawnEvents) return;
     this.#drawnEvents = key;
     this.events.draw(run, shown, events[current]);
+    this.events.highlight(change?.seqs ?? []);
   }
 }
 
@@ -115,6 +117,11 @@ class EventList {
     setChildren(this.list, end ? [...this.#items.values(), end] : [...this.#items.values()]);
   }
 
+  /** Mark a membership change's events, which stay in view for as long as they fit. @param {number[]} seqs */
+  highlight(seqs) {
+    for (const [seq, item] of this.#items) item.classList.toggle("in-change", seqs.includes(seq));
+  }
+
   /** Scroll to the current event, and focus it if the list had the focus. */
   scroll() {
     const { clientWidth: width, clientHeight: height } = this.list; // 0 for a hidden panel, which has no layout
@@ -122,7 +129,11 @@ class EventList {
     if (!height || (!this.#moved && size === this.#size)) return;
     this.#size = size;
     const current = /** @type {HTMLElement | null} */ (this.list.querySelector("[aria-current]"));
-    if (current) this.#scrollToRowNear(current.offsetTop - height / 3, height);
+    if (current) {
+      const change = /** @type {HTMLElement | null} */ (this.list.querySelector(".in-change"));
+      const fits = change && current.offsetTop + current.offsetHeight - change.offsetTop <= height;
+      this.#scrollToRowNear(Math.min(current.offsetTop - height / 3, fits ? change.offsetTop : Infinity), height);
+    }
     if (this.#focused && current) current.focus({ preventScroll: true });
     else if (this.#focused) /** @type {HTMLElement} */ (document.activeElement).blur();
     this.#moved = this.#focused = false;
@@ -153,6 +164,7 @@ const clockTime = (time) => (time < 1 ? duration(time) : `${time.toFixed(3)} s`)
  */
 export function eventItem(run, seq, go) {
   const time = h("time", {}, run.isBefore(seq) ? "before" : clockTime(run.time(seq)));
-  const description = h("span", {}, eventText(run, seq));
+  const text = eventText(run, seq);
+  const description = h("span", { title: explanations([text])[0] || null }, text);
   return h("li", { class: run.kind(seq) }, h("button", { type: "button", click: () => go(seq) }, time, description));
 }

@@ -4,13 +4,12 @@ import { byId, h, setAttributes } from "../page/dom.js";
 import { duration } from "../page/number_format.js";
 import { setUrlValues, urlValue } from "../page/url_state.js";
 import { percentile, statistics } from "../run/run_statistics.js";
-import { LEGEND } from "../trace/messages.js";
+import { LETTER_NAMES } from "../trace/messages.js";
 import { lossText } from "../trace/sentences.js";
 
 /** @typedef {[from_s: number, to_s: number]} Interval */
 
 const MAX_CLIENTS = 6; // how many of the longest-waiting clients to list
-const MESSAGES = LEGEND.map(([sign, name]) => [sign, name.split(":")[0]]); // names only, without their explanations
 
 export class IntervalStatistics {
   /** @type {Interval | null} */
@@ -91,7 +90,7 @@ export function statisticRows({ elections, leaderless_s, waits, took, ended, ope
     [
       "Messages",
       list(
-        MESSAGES.filter(([sign]) => sent[sign]),
+        LETTER_NAMES.filter(([sign]) => sent[sign]),
         ([sign, name]) => `${name} ${sent[sign]}`,
       ),
     ],

@@ -2,7 +2,7 @@
 
 import { sign } from "../drawing/status_icons.js";
 import { h } from "../page/dom.js";
-import { LEGEND } from "../trace/messages.js";
+import { TERMS } from "../run/glossary.js";
 
 /** Each key's command and description. @type {Record<string, readonly [string, string]>} */
 export const KEYS = {
@@ -150,7 +150,7 @@ export function help() {
     h(
       "div",
       { class: "columns" },
-      h("section", {}, h("h3", {}, "Shortcuts"), list(shortcuts)),
+      h("section", {}, h("h3", {}, "Glossary"), list(Object.entries(TERMS)), h("h3", {}, "Shortcuts"), list(shortcuts)),
       h(
         "section",
         {},
@@ -180,8 +180,15 @@ export function help() {
           ["❚❚", "holds all messages"],
         ]),
         h("h3", {}, "Messages"),
-        list([...LEGEND, ["❚❚", "held manually"]]),
-        h("p", {}, "Hollow symbols are replies: + means yes and − means no."),
+        list([
+          ["dot", "a heartbeat; at higher speeds, one pulse per second"],
+          ["vote?", "a request for a vote"],
+          ["entry", "a log entry for the receiver to save"],
+          ["take over", "a request to start an election immediately"],
+          ["request", "a client's request, forwarded to the leader"],
+          ["hollow", "a reply, such as yes, no, or ok"],
+          ["❚❚", "held manually"],
+        ]),
         h("h3", {}, "Timeline"),
         list([
           ["▾", "a disk write becomes durable"],
@@ -198,7 +205,9 @@ export function help() {
         ]),
         h("h3", {}, "Logs"),
         list([
-          ["t3 x=5", "an entry from term 3 that writes x = 5; click it to see its history"],
+          ["term 3 x=5", "an entry from term 3 that writes x = 5; click it to see its history"],
+          ["peer list", "an entry that lists the cluster's members"],
+          ["new leader", "the empty entry, or no-op, that starts a leader's term"],
           ["solid border", "this server knows that the entry is committed"],
           ["◣", "not yet on disk"],
           ["◂", "the leader knows that the logs match up to here"],

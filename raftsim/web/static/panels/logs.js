@@ -13,6 +13,11 @@ import { logRanges, rows } from "./log_rows.js";
 const SINGLE_ROWS = 12; // how many of the newest entries get their own row
 const HEADER_LENGTH = 56; // how many characters the server names share in the header
 const MAX_INLINE_KEY = 2; // maximum length of a key that each cell repeats
+/** Tooltips for the entries that Raft writes itself. @type {Record<string, string>} */
+const EXPLANATIONS = {
+  members: "The list of the cluster's members",
+  "no-op": "An empty entry, or no-op, that a new leader commits to make all earlier entries final",
+};
 
 export class Logs {
   #drawn = "";
@@ -181,7 +186,7 @@ function content({ variants, changes }, index, place, shownKey) {
   const { kind, key } = write;
   const change = kind === "members" && changes.label(index, place.term);
   const value = change || write.value;
-  const title = `${key ? `${key} = ${value}` : value} (term ${place.term})`;
+  const title = `${key ? `${key} = ${value}` : change || EXPLANATIONS[kind] || value} (term ${place.term})`;
   const text = key && key !== shownKey ? `${shortKey(key)}=${value}` : value;
   return [h("span", { class: classNames("write", kind, !!change && "change"), title }, text), term];
 }

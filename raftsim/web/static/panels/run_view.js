@@ -19,6 +19,7 @@ import { IntervalStatistics } from "./interval_statistics.js";
 import { KeyFigures } from "./key_figures.js";
 import { Linearizability } from "./linearizability.js";
 import { Logs } from "./logs.js";
+import { clickTab, drawTabs, openLinkedPanels, openPanels, selectTab } from "./panel_tabs.js";
 import { Search } from "./search.js";
 import { ServerConfiguration } from "./server_configuration.js";
 import { ServersTable } from "./servers_table.js";
@@ -87,6 +88,8 @@ export class RunView {
   begin() {
     const { run, player } = this;
     this.#drawHeader();
+    // The story of a violation includes its causes and the entries involved.
+    if (!openLinkedPanels() && run.markers.violation) openPanels("logs", "causes");
     if (run.live) {
       player.draw(true);
       this.timeline.width = LIVE_S / player.axis.unit_s;
@@ -151,7 +154,11 @@ export class RunView {
       advance: () => this.#present(1),
       return: () => this.#present(-1),
       save: () => saveSvg(this.diagram.picture(player.moment), `${run.title || "raftsim"}-${player.seq}`),
-      why: () => player.why() || this.#announce("This event has no recorded cause."),
+      why: () => {
+        openPanels("causes");
+        this.#changed();
+        if (!player.why()) this.#announce("This event has no recorded cause.");
+      },
       slower: () => this.speed.change(-1),
       faster: () => this.speed.change(1),
       closer: () => this.#zoom(0.7),
@@ -191,7 +198,8 @@ export class RunView {
   }
 
   #showEvents() {
-    this.reveal(byId("search"));
+    this.showPanel("story");
+    byId("search").scrollIntoView({ block: "nearest" });
   }
 
   /**
@@ -236,7 +244,10 @@ export class RunView {
     on("player", "click", ({ target }) => {
       const button = target.closest("[data-do], .tabs [data-tab]");
       if (button?.dataset.do) this.act(button.dataset.do);
-      else if (button) this.showPanel(button.dataset.tab);
+      else if (button) {
+        clickTab(button.dataset.tab);
+        this.#changed();
+      }
     });
     on("scrub", "input", ({ target }) => {
       this.player.seek(this.player.axis.time(Number(target.value)));
@@ -247,10 +258,11 @@ export class RunView {
     });
     on("even", "change", ({ target }) => this.player.draw(target.checked));
     addEventListener("resize", () => this.#changed(), { signal });
+    addEventListener("resize", drawTabs, { signal });
     matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.#changed(), { signal });
     this.timeline.beats = byId("beats").checked;
     if (byId("even").checked) this.player.draw(true);
-    this.showPanel(byId("player").dataset.tab);
+    drawTabs();
   }
 
   #drawHeader() {
@@ -284,6 +296,7 @@ export class RunView {
 
   /** @param {number} factor */
   #zoom(factor) {
+    openPanels("timeline");
     this.timeline.zoom(factor);
     if (!this.run.live) setUrlValues({ width: this.timeline.width.toPrecision(3) });
     this.#changed();
@@ -292,26 +305,18 @@ export class RunView {
   /** Show or hide statistics for the visible part of the timeline. */
   #measure() {
     if (this.interval.part) return this.interval.close();
+    openPanels("timeline");
+    this.showPanel("timeline");
+    this.#draw(); // the timeline has no visible range until it's drawn
     const { axis } = this.player;
     const [from, to] = this.timeline.sight.map((place) => axis.time(Math.max(axis.begin, Math.min(place, axis.end))));
-    this.showPanel("timeline");
     this.interval.show(from, to);
     byId("interval-title").focus();
   }
 
-  /** Scroll an element into view, switching to its panel if the window is narrow. @param {Element} element */
-  reveal(element) {
-    const panel = element.closest(".panel")?.id;
-    if (panel && document.querySelector(`.tabs [data-tab="${panel}"]`)) this.showPanel(panel);
-    element.scrollIntoView({ block: "nearest" });
-  }
-
-  /** Choose which panel to show in a narrow window. @param {string} name */
+  /** Choose which panel to show in a narrow window or a presentation. @param {string} name */
   showPanel(name) {
-    setAttributes(byId("player"), { "data-tab": name });
-    for (const button of document.querySelectorAll(".tabs button")) {
-      setAttributes(button, { "aria-pressed": String(button.getAttribute("data-tab") === name) });
-    }
+    selectTab(name);
     this.#changed();
   }
 

@@ -1,20 +1,25 @@
 /** Controls the playback speed, or a simulated cluster's clock speed while the view is showing the present. */
 
 import { byId, h, setAttributes, setText } from "../page/dom.js";
-import { duration } from "../page/number_format.js";
-import { SPEEDS } from "../run/player.js";
+import { digits, duration } from "../page/number_format.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 
 /** The initial width of a live cluster's timeline, in seconds. */
 export const LIVE_S = 8;
-const SLOWEST_CLOCK = 0.001;
+/** In seconds of the run per second of real time. The menu also has the speed that the view started at. */
+const SPEEDS = [0.001, 0.01, 0.1, 1, 10, 100];
 
 /** Format a speed for the menu. @param {number} speed */
-const speedText = (speed) => (speed === 1 ? "real time" : `${speed < 1 ? duration(speed) : `${speed} s`} per second`);
+function speedText(speed) {
+  if (speed === 1) return "real time";
+  const factor = Number(Math.max(speed, 1 / speed).toPrecision(3));
+  return `${digits(factor)}× ${speed < 1 ? "slower" : "faster"}`;
+}
 
 export class SpeedControl {
   #select = byId("speed");
+  #speeds = SPEEDS;
   /** Explains why playback is running faster or slower than the selected speed. */
   #notice = h("p", { role: "status" });
   #skip = h("button", { type: "button", title: "Return to the selected speed (Esc)" }, "Skip");
@@ -28,8 +33,7 @@ export class SpeedControl {
     this.player = player;
     this.timeline = timeline;
     this.changed = changed;
-    this.speeds = player.clock ? SPEEDS.filter((speed) => speed >= SLOWEST_CLOCK) : SPEEDS;
-    this.#select.replaceChildren(...this.speeds.map((speed) => h("option", { value: speed }, speedText(speed))));
+    this.#offer(player.speed);
     this.#select.addEventListener("change", () => this.#set(Number(this.#select.value)), { signal: closed });
     this.#skip.addEventListener("click", () => player.skip());
     addEventListener("keydown", ({ key }) => key === "Escape" && player.pace.slowed && player.skip(), {
@@ -39,10 +43,16 @@ export class SpeedControl {
     byId("cluster").append(h("div", { id: "pace" }, this.#notice, this.#skip));
   }
 
+  /** Fill the menu with the usual speeds and this one. @param {number} speed */
+  #offer(speed) {
+    this.#speeds = [...new Set([...SPEEDS, speed])].sort((a, b) => a - b);
+    this.#select.replaceChildren(...this.#speeds.map((value) => h("option", { value }, speedText(value))));
+  }
+
   /** Select the next faster or slower speed. @param {1 | -1} step */
   change(step) {
-    const index = this.speeds.indexOf(Number(this.#select.value)) + step;
-    this.#set(this.speeds[Math.max(0, Math.min(this.speeds.length - 1, index))]);
+    const index = this.#speeds.indexOf(Number(this.#select.value)) + step;
+    this.#set(this.#speeds[Math.max(0, Math.min(this.#speeds.length - 1, index))]);
   }
 
   /** Whether the view is showing the present or catching up to it after an election. */
@@ -53,7 +63,9 @@ export class SpeedControl {
   /** @param {Moment} moment */
   draw({ live }) {
     const { clock, speed, playing, pace } = this.player;
-    this.#select.value = this.#isLive ? (clock?.usual ?? 1) : speed;
+    const selected = this.#isLive ? (clock?.usual ?? 1) : speed;
+    if (!this.#speeds.includes(selected)) this.#offer(selected); // another client can set a cluster's clock
+    this.#select.value = selected;
     const isReplaying = playing && !live;
     const quiet = pace.quiet_s && `fast-forwarding: no events for ${duration(pace.quiet_s)}`;
     const subject = pace.slowed?.entry ? "membership change" : "election";

@@ -1,6 +1,6 @@
 /** Describes an event in context, combining simultaneous link cuts and adding details from earlier events. */
 
-import { sentence } from "../trace/sentences.js";
+import { printable, sentence } from "../trace/sentences.js";
 
 /** @typedef {import("./run.js").Run} Run */
 
@@ -10,6 +10,8 @@ export function eventText(run, seq) {
   const milestone = run.changes.sentence(seq);
   if (milestone) return milestone;
   const event = run.event(seq);
+  // The event also has the number of the last disk write that survived, but the logs show what that means.
+  if (event.kind === "crash") return printable(`${event.node} is down`);
   const details = run.markers.details.get(seq);
   if (details) return sentence({ ...event, fields: { ...event.fields, ...details } }, run.names);
   const [first, last] = [lastCut(run, seq, -1), lastCut(run, seq, 1)];

@@ -58,6 +58,11 @@ export class MembershipChanges {
     this.names = names;
   }
 
+  /** Return the change that this event is a milestone of. @param {number} seq */
+  changeAt(seq) {
+    return this.milestones.get(seq)?.at(-1)?.change;
+  }
+
   /** @param {TraceEvent} event @param {State} state the state after the event */
   note(event, state) {
     const { node, kind, cause, fields } = event;

@@ -17,7 +17,7 @@ import { TimeScale } from "./time_scale.js";
  * - `real` is whether the servers are live, in which case the trace doesn't record lost messages.
  * @typedef {{run: Run, axis: TimeScale, state: import("../cluster/cluster_state.js").State, seq: number, time: number,
  *   place: number, chosen: string | null, origin: number, live: boolean, returns: boolean, seen_s: number, since: number,
- *   flight_s: number, real: boolean}} Moment
+ *   flight_s: number, real: boolean, playing: boolean}} Moment
  */
 
 const MAX_LAG_S = 0.05; // how far playback may lag behind the latest event, in wall-clock time
@@ -31,8 +31,8 @@ const PLAY_S = 75; // Target playback time for the whole run. The initial speed 
 const JUMP_S = 1; // Maximum lag behind the cluster before playback jumps ahead and skips any elections.
 const STEADY_S = 0.1; // lag at which a jump is complete
 const LATE_S = 20; // maximum lag behind the cluster before a replay jumps to the present
-/** The playback speeds, in seconds of the run per second of real time. */
-export const SPEEDS = [
+/** The speeds that a recorded run can start at, in seconds of the run per second of real time. */
+const INITIAL_SPEEDS = [
   ...[0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5],
   ...[1, 2, 5, 10, 20, 50, 100, 200, 500, 1000],
 ];
@@ -78,7 +78,9 @@ export class Player {
     this.clock = clock;
     this.axis = new TimeScale(run);
     this.pace = new PlayingTime(run);
-    this.speed = run.live ? 1 : (SPEEDS.find((speed) => run.end / speed < PLAY_S) ?? SPEEDS[SPEEDS.length - 1]);
+    this.speed = run.live
+      ? 1
+      : (INITIAL_SPEEDS.find((speed) => run.end / speed < PLAY_S) ?? Math.max(...INITIAL_SPEEDS));
   }
 
   /** @returns {Moment} */
@@ -89,7 +91,7 @@ export class Player {
     const real = run.live && !this.clock;
     const flight_s = Math.max(axis.unit_s, this.pace.vote_s);
     const returns = this.returns && this.playing;
-    const shown = { seen_s: this.#seen_s, since: this.#since, flight_s };
+    const shown = { seen_s: this.#seen_s, since: this.#since, flight_s, playing: this.playing };
     return { run, axis, seq, time, place, chosen, state: run.stateAfter(seq), origin, live, returns, ...shown, real };
   }
 

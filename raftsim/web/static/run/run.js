@@ -10,7 +10,7 @@ import { applyEvent } from "../cluster/apply_event.js";
 import { copyState, initialState } from "../cluster/cluster_state.js";
 import { EntryVariants } from "../cluster/log.js";
 import { zonesOf } from "../cluster/server_groups.js";
-import { glyph, HEARTBEAT } from "../trace/messages.js";
+import { HEARTBEAT, messageLetter } from "../trace/messages.js";
 import { Names } from "../trace/names.js";
 import {
   BadTrace,
@@ -184,7 +184,7 @@ export class Run {
     const { letter, cause: causes } = this.#rows;
     const isReply = message.type === "AppendReply" && cause > this.first;
     const requestLetter = isReply && letter[causes[cause - this.first] - this.first];
-    return requestLetter === HEARTBEAT ? HEARTBEAT : glyph(message).letter;
+    return requestLetter === HEARTBEAT ? HEARTBEAT : messageLetter(message);
   }
 
   /** Return an event's raw line. @param {number} seq */

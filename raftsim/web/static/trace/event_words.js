@@ -92,7 +92,7 @@ export const WORDS = {
     "chunk": "a snapshot chunk"
   },
   "content": {
-    "kind 0": "a new leader's no-op",
+    "kind 0": "a new leader's empty entry",
     "kind 1": "{data:command}",
     "kind 2": "a configuration",
     "kind 3": "a restore step",

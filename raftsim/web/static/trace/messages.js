@@ -1,21 +1,19 @@
-/** Defines the letters that represent messages in diagrams. */
+/** Classifies messages by letter, and defines their labels in the diagram. */
 
-/** @typedef {{letter: string, reply: boolean, result: "" | "+" | "−"}} Glyph */
+/** Return the letter for a message's kind. A reply has the same letter as its request. @param {any} message */
+export function messageLetter(message) {
+  if (message.type === "Append" && !message.entries.length) return HEARTBEAT;
+  const letter = LETTERS[message.type] ?? "•";
+  return message.pre ? letter.toLowerCase() : letter;
+}
 
-/**
- * Return a message's symbol. Replies are drawn hollow, with + for yes and − for no.
- * @param {any} message @returns {Glyph}
- */
-export function glyph(message) {
-  const baseLetter = LETTERS[message.type] ?? "•";
-  const letter =
-    message.type === "Append" && !message.entries.length
-      ? HEARTBEAT
-      : message.pre
-        ? baseLetter.toLowerCase()
-        : baseLetter;
-  const accepted = message.granted ?? message.ok ?? message.done;
-  return { letter, reply: message.type.endsWith("Reply"), result: accepted === undefined ? "" : accepted ? "+" : "−" };
+/** Return a message's label, such as "vote?" or "yes". @param {any} message */
+export function messageLabel({ type, pre, granted, ok, entries }) {
+  if (type === "Vote") return pre ? "pre-vote?" : "vote?";
+  if (type === "VoteReply") return granted ? "yes" : "no";
+  if (type === "Append") return entries.length > 1 ? "entries" : "entry";
+  if (type === "AppendReply") return ok ? "ok" : "no";
+  return Object.hasOwn(LABELS, type) ? LABELS[type] : "•";
 }
 
 export const HEARTBEAT = "♥";
@@ -34,12 +32,22 @@ const LETTERS = {
   Packet: "C",
 };
 
-/** The meaning of each letter. @type {readonly (readonly [string, string])[]} */
-export const LEGEND = [
+/** @type {Record<string, string>} */
+const LABELS = {
+  Install: "snapshot",
+  InstallReply: "ok",
+  TimeoutNow: "take over",
+  Relay: "request",
+  RelayReply: "response",
+  Packet: "client",
+};
+
+/** The name of each letter's messages. @type {readonly (readonly [string, string])[]} */
+export const LETTER_NAMES = [
   ["V", "vote"],
   ["v", "pre-vote"],
   ["A", "entries"],
-  [HEARTBEAT, "heartbeat: shown as a small dot, or as one pulse per second"],
+  [HEARTBEAT, "heartbeat"],
   ["S", "snapshot"],
   ["T", "request to start an election immediately"],
   ["R", "forwarded client request"],
