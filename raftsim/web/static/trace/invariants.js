@@ -23,7 +23,7 @@ export const INVARIANTS = [
   {"name": "leadership transfer", "says": "only the target of a transfer forces an election, the leader accepts no new entries during a transfer, and a transfer that can still succeed isn't reported as refused", "watches": ["write", "synced", "role", "request", "outcome", "start", "send"]},
   {"name": "read index", "says": "a read sees every entry that was committed before the read was requested", "watches": ["read", "request", "outcome", "start"]},
   {"name": "snapshots are committed", "says": "a snapshot ends at a committed entry and contains the configuration that was active at that entry", "watches": ["restore", "start", "snapshot"]},
-  {"name": "equal snapshots", "says": "snapshots at the same index are byte-for-byte identical on every server", "watches": ["snapshot"]},
+  {"name": "equal snapshots", "says": "snapshots at the same index are byte-for-byte identical on every server", "watches": ["restore", "snapshot", "snapshot_state"]},
   {"name": "restored as written", "says": "a server restarts with exactly the state that was on its disk", "watches": ["start"]},
   {"name": "durability", "says": "no acknowledged command is lost", "watches": ["apply", "restore", "request", "outcome", "start"]},
   {"name": "bounded queues", "says": "a server's uncommitted entries, command sizes, and pending requests stay within their limits", "watches": ["write", "commit", "request", "outcome", "start"]},
