@@ -7,6 +7,7 @@ import { LABEL, RADIUS } from "./geometry.js";
 /** @typedef {Point & {half: number, radius: number}} Pill */
 
 const STEPS = 40; // how many points to try on each side of a message's position
+const LANES = [0, 1, -1, 2, -2, 3, -3]; // sideways shifts, in label heights, for when a path is full
 const SERVER_MARGIN = 9; // clears the election timer, and the corners of a leader or candidate
 const NAME_HALF = 16; // half the straight section of a server's name and role
 
@@ -29,16 +30,18 @@ export class LabelPlacer {
 
   /**
    * Return the free point that's closest to `fraction`, or the least covered point if none is free.
-   * @param {(fraction: number) => Point} along the message's path, from 0 to 1
+   * @param {(fraction: number, aside?: number) => Point} along the message's path, from 0 to 1
    * @param {number} fraction @param {number} half @param {number} radius
    */
   place(along, fraction, half, radius) {
     let best = { pill: { ...along(fraction), half, radius }, covered: Infinity };
-    for (let step = 0; step <= STEPS && best.covered > 0; step++) {
-      for (const candidate of [fraction + step / STEPS, fraction - step / STEPS]) {
-        const pill = { ...along(Math.max(0, Math.min(1, candidate))), half, radius };
-        const covered = this.#obstacles.reduce((total, obstacle) => total + overlap(pill, obstacle), 0);
-        if (covered < best.covered) best = { pill, covered };
+    for (const lane of this.avoidsLabels ? LANES : [0]) {
+      for (let step = 0; step <= STEPS && best.covered > 0; step++) {
+        for (const candidate of [fraction + step / STEPS, fraction - step / STEPS]) {
+          const pill = { ...along(Math.max(0, Math.min(1, candidate)), 2 * radius * lane), half, radius };
+          const covered = this.#obstacles.reduce((total, obstacle) => total + overlap(pill, obstacle), 0);
+          if (covered < best.covered) best = { pill, covered };
+        }
       }
     }
     if (this.avoidsLabels) this.#obstacles.push(best.pill);

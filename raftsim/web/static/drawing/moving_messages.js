@@ -57,7 +57,7 @@ export function draw(context, moment, points) {
     const [from, to] = [points.get(dot.src), points.get(dot.dst)];
     if (!from || !to) continue;
     const fraction = dot.count > 1 ? 0.5 : progress(moment, dot.seq);
-    const along = (/** @type {number} */ fraction) => pointBetween(from, to, fraction, offset);
+    const along = (/** @type {number} */ fraction, aside = 0) => pointBetween(from, to, fraction, offset + aside);
     const text = dot.count > 1 && run.letter(dot.seq) !== HEARTBEAT ? String(dot.count) : messageText(run, dot.seq);
     const isRequest = run.event(dot.seq).fields.type === "Append";
     if (text !== HEARTBEAT) {
