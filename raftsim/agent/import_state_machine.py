@@ -99,6 +99,11 @@ def name_of(machine: str | MachineFactory) -> str:
     """Return the name of a module-level class or factory. A string is assumed to be a name already."""
     if isinstance(machine, str):
         return machine
+    if not hasattr(machine, "__qualname__"):
+        raise ConfigError(
+            f"raftsim.machine: servers can't import a {type(machine).__name__} object, so use a class or a function "
+            "at the top level of a file"
+        )
     file = inspect.getsourcefile(machine)
     if file is None or not machine.__qualname__.isidentifier():
         raise ConfigError(

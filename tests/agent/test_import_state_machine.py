@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 
@@ -151,3 +152,8 @@ def test_only_a_top_level_factory_has_a_name(file: Path) -> None:
     assert name_of(type(import_state_machine(f"{file}:factory"))) == f"{file}:Counter"
     with pytest.raises(ConfigError, match="top level"):
         name_of(lambda: None)
+
+
+def test_a_partial_has_no_name():
+    with pytest.raises(ConfigError, match="can't import a partial object"):
+        name_of(partial(dict))
