@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Protocol, runtime_checkable
+from typing import Any, NamedTuple, Protocol, runtime_checkable
 
 from raftsim.machine.base import Machine
 from raftsim.machine.sessions import Sessions
@@ -20,6 +20,16 @@ class PlainClass(Protocol):
 MachineFactory = Callable[[], Machine | PlainClass]
 
 
+class Loss(NamedTuple):
+    """How a declared exception changes on the way to its caller, and the fix.
+
+    `is_harmless` means that only `args` without an annotation changed, which usually just make up the message.
+    """
+
+    description: str
+    is_harmless: bool
+
+
 @runtime_checkable
 class Adapter(Protocol):
     """What a plain class's adapter offers to checkers, besides the methods of `Machine`."""
@@ -34,7 +44,7 @@ class Adapter(Protocol):
     def is_rejection(self, result: object) -> bool:
         """Return whether a result stands for a declared exception."""
 
-    def watch_rejections(self, report: Callable[[str], None]) -> None:
+    def watch_rejections(self, report: Callable[[Loss], None]) -> None:
         """From now on, describe to `report` each declared exception that wouldn't reach a caller as it was."""
 
     def is_same_result(self, request: bytes | tuple[Any, ...], first: object, second: object) -> bool:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
 from raftsim.machine.base import InvalidRequest, Slices, run_to_completion
+from raftsim.machine.plain_class import Loss
 from raftsim.machine.user_errors import USER_ERRORS, describe_error
 from raftsim.replicated import methods
 from raftsim.replicated.capture import Capture
@@ -30,7 +31,7 @@ class ClassAdapter:
         self._methods = {name.encode(): method for name, method in methods_of(self._class).items()}
         self._capture: Capture | None = None  # the snapshot of the current state, if one has been requested
         self._decoded = DecodedCalls()
-        self._report_loss: Callable[[str], None] | None = None
+        self._report_loss: Callable[[Loss], None] | None = None
 
     @property
     def sample_requests(self) -> list[bytes | tuple[Any, ...]]:
@@ -47,10 +48,14 @@ class ClassAdapter:
     def decode_ahead(self, request: bytes | tuple[Any, ...], *, is_committed: bool) -> Slices[None]:
         """See `machine.base.DecodeAhead`."""
         call = _call_in(request)
-        if call is not None and not self._decoded.has(call, is_committed=is_committed):
+        if call is None or self._decoded.has(call, is_committed=is_committed):
+            return
+        try:
             method, encoded = self._parse(request)
-            arguments = yield from method.decoder.decode_in_slices(encoded, is_committed=is_committed)
-            self._decoded.add(call, arguments, is_committed=is_committed)
+        except InvalidRequest:
+            return  # It may be meant for another layer, as an ACL policy is.
+        arguments = yield from method.decoder.decode_in_slices(encoded, is_committed=is_committed)
+        self._decoded.add(call, arguments, is_committed=is_committed)
 
     def apply(self, _index: int, data: bytes) -> Any:
         method, arguments = self._parse(data)
@@ -146,7 +151,7 @@ class ClassAdapter:
     def is_rejection(self, result: object) -> bool:
         return methods.is_rejection(result)
 
-    def watch_rejections(self, report: Callable[[str], None]) -> None:
+    def watch_rejections(self, report: Callable[[Loss], None]) -> None:
         self._report_loss = report
 
     def _check_rejection(self, error: Exception) -> None:

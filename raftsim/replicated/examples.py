@@ -16,7 +16,7 @@ from typing import Any, Final, TypeVar
 import msgspec
 from msgspec import inspect as types
 
-from raftsim.machine.base import InvalidRequest
+from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.choices import choices_of
 from raftsim.replicated.extremes import LARGE_COLLECTION
 from raftsim.replicated.methods import Method
@@ -62,7 +62,7 @@ class Examples:
             arguments = dict(zip(method.parameters, self._values(shapes, 0, is_extreme=is_extreme), strict=True))
             try:
                 typed_arguments(method, arguments)
-            except InvalidRequest:
+            except USER_ERRORS:  # A server also refuses a call if an argument's `__post_init__` raises.
                 continue
             return arguments
         return None
@@ -167,7 +167,7 @@ class Examples:
 
 
 def typed_arguments(method: Method, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Convert arguments from their JSON form. Raises InvalidRequest."""
+    """Convert arguments from their JSON form. Raises InvalidRequest, or what a `__post_init__` raises."""
     return method.decode_arguments(msgspec.json.encode(arguments))
 
 

@@ -3,27 +3,33 @@
 from __future__ import annotations
 
 import signal
+import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from copy import deepcopy
+from itertools import takewhile
+from traceback import walk_stack
+from types import FrameType
 from typing import Any, Final, get_origin
 
 import msgspec
 
-from raftsim.machine.user_errors import USER_ERRORS
+from raftsim.machine.user_errors import USER_ERRORS, is_users_module
 from raftsim.replicated.choices import choices_of
 from raftsim.replicated.hints import builtin_equivalent
 from raftsim.replicated.methods import Method
 from raftsim.replicated.shapes import Form, Shape
 
 LARGE_COLLECTION: Final = 250  # A snapshot splits a collection of this size into several records.
+LONG_LOOP: Final = 10**7  # A loop of this length may take seconds.
 _CPU_LIMIT_S: Final = 1.0  # A server that's busy for this long has lost its leadership.
+_TICKS: Final = 4  # per limit
 _IMPORTS: Final = {"Between": "raftsim.replicated", "Meta": "msgspec"}
 
 
 class NeverFinishes(Exception):
-    """A method is still working on an extreme argument."""
+    """A method or an invariant is still working on an extreme argument."""
 
 
 def extreme_advice(method: Method, arguments: dict[str, Any]) -> str:
@@ -34,21 +40,29 @@ def extreme_advice(method: Method, arguments: dict[str, Any]) -> str:
 
 
 @contextmanager
-def cpu_limit(method: Method, has_extremes: Callable[[], bool]) -> Iterator[None]:
-    """Raise NeverFinishes inside a slow call, if it or an earlier call had an extreme argument.
+def cpu_limit(has_extremes: Callable[[], bool]) -> Iterator[None]:
+    """Raise NeverFinishes inside a slow call to the user's code, if it or an earlier call had an extreme argument.
 
-    Calls with ordinary arguments have no limit. Nor do calls on Windows or outside the main thread.
+    The rest of the block doesn't count, because checking a large state can take any time. Calls with ordinary arguments
+    have no limit. Nor do calls on Windows or outside the main thread.
     """
     if not hasattr(signal, "setitimer") or threading.current_thread() is not threading.main_thread():
         yield
         return
 
-    def interrupt(*_: object) -> None:
-        if has_extremes():
-            raise NeverFinishes(f"{method.name} was still running after {_CPU_LIMIT_S:g} s, and would block a server")
+    block = sys._getframe(2)
+    call: FrameType | None = None
+    ticks = 0
+
+    def interrupt(_signal: int, frame: FrameType | None) -> None:
+        nonlocal call, ticks
+        previous_call, call = call, _users_call(block, frame)
+        ticks = ticks + 1 if call is previous_call else 0
+        if call is not None and ticks >= _TICKS and has_extremes():
+            raise NeverFinishes(f"{call.f_code.co_name} was still running after {_CPU_LIMIT_S:g} s of CPU time")
 
     previous = signal.signal(signal.SIGVTALRM, interrupt)
-    signal.setitimer(signal.ITIMER_VIRTUAL, _CPU_LIMIT_S, _CPU_LIMIT_S)
+    signal.setitimer(signal.ITIMER_VIRTUAL, _CPU_LIMIT_S / _TICKS, _CPU_LIMIT_S / _TICKS)
     try:
         yield
     finally:
@@ -56,12 +70,19 @@ def cpu_limit(method: Method, has_extremes: Callable[[], bool]) -> Iterator[None
         signal.signal(signal.SIGVTALRM, signal.SIG_DFL if previous is None else previous)
 
 
+def _users_call(block: FrameType, innermost: FrameType | None) -> FrameType | None:
+    """Return the outermost call to the user's code that's running inside `block`."""
+    frames = takewhile(lambda frame: frame is not block, (frame for frame, _ in walk_stack(innermost)))
+    calls = [frame for frame in frames if is_users_module(frame.f_globals.get("__name__", ""))]
+    return calls[-1] if calls else None
+
+
 def require_termination(method: Method, arguments: dict[str, Any], state: object) -> None:
     """Try a call on a copy of `state`, and raise NeverFinishes. Do this before a simulated cluster gets the call."""
     typed = method.decode_arguments(msgspec.json.encode(arguments))
     try:
         copy = deepcopy(state)
-        with cpu_limit(method, lambda: bool(extreme_advice(method, arguments))):
+        with cpu_limit(lambda: bool(extreme_advice(method, arguments))):
             method.function(copy, **typed)
     except NeverFinishes:
         raise
@@ -74,6 +95,8 @@ def _advice(shape: Shape, values: list[Any], path: str) -> Iterator[str]:
         for extreme in choices_of(shape).scalar.extremes:
             if any(extreme.includes(value) for value in values if _is_decoded(shape, value)):
                 yield _sentence(path, extreme.label, extreme.narrower)
+        if shape.between is not None and any(type(value) is int and abs(value) > LONG_LOOP for value in values):
+            yield _sentence(path, "a large integer", "")
         return
     if shape.form in (Form.COLLECTION, Form.MAPPING) and any(len(value) >= LARGE_COLLECTION for value in values):
         name = (get_origin(stored := builtin_equivalent(shape.bare_hint)) or stored).__name__

@@ -8,6 +8,7 @@ from dataclasses import fields, is_dataclass
 from typing import Any
 
 from raftsim.machine.differences import type_difference
+from raftsim.machine.plain_class import Loss
 from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.hints import hints_of
 from raftsim.replicated.values import SCALARS, codec_of, pack, to_plain, unpack
@@ -47,21 +48,22 @@ def show_rejection(data: bytes) -> str:
     return f"{names[0]}({', '.join(map(repr, arguments))})"
 
 
-def lost_in_transit(error: Exception) -> str:
-    """Describe the first value that a caller wouldn't get back as it was, and how to fix that. Return "" if none."""
+def lost_in_transit(error: Exception) -> Loss | None:
+    """Describe the first value that a caller wouldn't get back as it was, if there is one."""
     kind, attributes = type(error), _attributes(error)
     if SCALARS.issuperset(map(type, (*error.args, *attributes.values()))) and not _has_hints(kind):
-        return ""  # This is the usual case, and tests check every call.
+        return None  # This is the usual case, and tests check every call.
     received = unpack_rejection(pack_rejection(error), (kind,))
     for name, value in attributes.items():
         if not _survives(value, copy := _attributes(received)[name], is_annotated=_hint(kind, name) is not Any):
-            return _advice(kind, name, value, copy)
+            return Loss(_advice(kind, name, value, copy), is_harmless=False)
+    is_annotated = _hint(kind, "args") is not Any
     for value, copy in zip(error.args, received.args, strict=True):
         # Python also puts the constructor's parameters in `args`, but a caller reads them from the attributes.
         is_duplicate = any(value is attribute for attribute in attributes.values())
-        if not (is_duplicate or _survives(value, copy, is_annotated=_hint(kind, "args") is not Any)):
-            return _advice(kind, "args", error.args, received.args)
-    return ""
+        if not (is_duplicate or _survives(value, copy, is_annotated=is_annotated)):
+            return Loss(_advice(kind, "args", error.args, received.args), is_harmless=not is_annotated)
+    return None
 
 
 def _survives(value: object, copy: object, *, is_annotated: bool) -> bool:

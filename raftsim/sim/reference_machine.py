@@ -38,7 +38,7 @@ from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.events import REQUEST, Event
 
 EQUAL_ANSWERS: Final = "equal answers"  # the name that violations report for this check
-LARGE_STATE: Final = "large state"  # a subject of `skipped_checks`
+LARGE_STATE: Final = "large state"  # a subject of `notes`
 
 
 class Reference:
@@ -87,9 +87,11 @@ class Reference:
     def history(self) -> History:
         return dict(self._work)
 
-    def skipped_checks(self) -> dict[str, str]:
-        """Return a note about each check that didn't cover the whole run, by subject."""
+    def notes(self) -> dict[str, str]:
+        """Describe, by subject, each check that didn't cover the whole run or found something harmless."""
         notes = {"replay": self._skipped_replay} if self._skipped_replay else {}
+        if self._audit.harmless_loss:
+            notes["rejection"] = self._audit.harmless_loss
         if self._audit.skipped:
             notes[LARGE_STATE] = "the state grew large, so only some requests were followed by a snapshot comparison"
         return notes

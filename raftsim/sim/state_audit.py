@@ -19,7 +19,7 @@ from raftsim.machine.differences import (
     state_of,
     type_difference,
 )
-from raftsim.machine.plain_class import adapter_in, without_sessions
+from raftsim.machine.plain_class import Loss, adapter_in, without_sessions
 from raftsim.machine.user_errors import USER_ERRORS, MachineError, describe_error
 from raftsim.sim.machine_history import describe_request, unwrap_result
 from raftsim.sim.sample_requests import plain_answer
@@ -66,6 +66,7 @@ class StateAudit:
         self.states: dict[int, bytes] = {}
         self.failure: MachineError | None = None
         self.skipped = 0
+        self.harmless_loss = ""  # the description of the first one
         self._machine = machine
         self._new_machine = new_machine
         self._checks_all = checks_all
@@ -75,7 +76,7 @@ class StateAudit:
         self._call_counts: dict[bytes, int] = {}  # by method
         self.fingerprint = fingerprint_or_none(self._adapter)
         self._state: bytes | None = None  # the result of `state_of`, until the state changes
-        self._losses: list[str] = []  # what a rejection wouldn't bring to its caller
+        self._losses: list[Loss] = []  # what a rejection wouldn't bring to its caller
         if self._adapter is not None:
             self._adapter.watch_rejections(self._losses.append)
 
@@ -133,9 +134,12 @@ class StateAudit:
         return result
 
     def _check_rejection(self, request: bytes | tuple[Any, ...]) -> None:
-        if self._losses:
-            self._fail(request, f"was rejected, but {self._losses[-1]}")
-            self._losses.clear()
+        for loss in self._losses:
+            if loss.is_harmless:
+                self.harmless_loss = self.harmless_loss or loss.description
+            else:
+                self._fail(request, f"was rejected, but {loss.description}")
+        self._losses.clear()
 
     def _update_fingerprint(self) -> bytes | None:
         """Return the previous fingerprint."""

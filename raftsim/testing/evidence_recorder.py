@@ -127,6 +127,6 @@ class EvidenceRecorder:
             if action not in actions:
                 actions[action].add(NO_EFFECT, reason)
         if (reference := context.target.reference) is not None:
-            evidence.notes |= reference.refusals | reference.skipped_checks()
+            evidence.notes |= reference.refusals | reference.notes()
         evidence.events["removal"] = context.removal_count
         return evidence

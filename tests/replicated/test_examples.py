@@ -26,6 +26,7 @@ from raftsim.replicated.extremes import NeverFinishes, cpu_limit, extreme_advice
 from raftsim.replicated.methods import method_of
 from raftsim.replicated.scalars import SCALAR_TYPES
 from raftsim.replicated.shapes import Shape
+from raftsim.replicated.values import to_plain
 from tests.replicated.test_adapter import Color, Point, Tree, box, restored, saved
 
 T = TypeVar("T")
@@ -233,13 +234,18 @@ def test_a_range_that_does_not_fit_its_type_is_rejected(hint):
 
 
 @pytest.mark.linux
-def test_only_a_call_with_an_extreme_argument_is_interrupted(monkeypatch):
+def test_only_the_users_code_is_interrupted_and_only_for_an_extreme_argument(monkeypatch):
+    def encode(count):
+        for number in range(count):
+            msgspec.json.encode(number)
+
     monkeypatch.setattr(extremes, "_CPU_LIMIT_S", 0.001)
-    method = put(int)
-    with cpu_limit(method, lambda: False):
-        assert [msgspec.json.encode(number) for number in range(200_000)]
-    with pytest.raises(NeverFinishes), cpu_limit(method, lambda: True):
-        any(number < 0 for number in range(1 << 63))
+    with cpu_limit(lambda: False):
+        encode(400_000)
+    with cpu_limit(lambda: True):
+        assert to_plain([[number] for number in range(10)] * 4000)  # like the checks of a large state
+    with pytest.raises(NeverFinishes), cpu_limit(lambda: True):
+        encode(1 << 63)
 
 
 @pytest.mark.linux

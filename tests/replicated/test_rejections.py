@@ -41,6 +41,10 @@ class Wallet(Replicated):
     def pay(self, amount: Decimal) -> None:
         raise Declined("short", missing=amount)
 
+    @command(raises=KeyError)
+    def close(self, account: UUID) -> None:
+        raise KeyError(account)
+
     @query(raises=Declined)
     def quote(self, amount: Decimal) -> None:
         raise Declined("short", missing=amount)
@@ -66,7 +70,7 @@ LOST = [
 @pytest.mark.parametrize("is_attribute", [True, False])
 def test_the_advised_annotation_keeps_a_value(value, is_attribute):
     args, attributes = ((), {"detail": value}) if is_attribute else (("why", value), {})
-    advice = lost_in_transit(Declined(*args, **attributes))
+    advice = lost_in_transit(Declined(*args, **attributes)).description
     name, hint = re.search(r"Add the annotation `(\w+): (.*)`", advice).groups()
     error = type("Fixed", (Declined,), {"__annotations__": {name: eval(hint)}})(*args, **attributes)
     assert not lost_in_transit(error)
@@ -96,7 +100,7 @@ def test_a_dataclass_with_slots_keeps_its_fields():
     ids=["built-in", "unsupported", "wrong"],
 )
 def test_other_losses_have_their_own_advice(error, advice):
-    assert advice in lost_in_transit(error)
+    assert advice in lost_in_transit(error).description
 
 
 @pytest.mark.parametrize("method", [Wallet.pay, Wallet.quote])
@@ -109,3 +113,12 @@ def test_a_simulation_fails_and_names_the_annotation(method):
 
     with pytest.raises(InvariantBroken, match=f"Wallet.{method.__name__} .* Add the annotation `missing: Decimal`"):
         run()
+
+
+def test_a_changed_argument_only_gets_a_note_unless_it_is_annotated():
+    with Cluster.simulated(machine=Wallet) as cluster:
+        cluster.wait_for_leader()
+        assert cluster.call(Wallet.close, UUID(int=1)).rejection.args == (str(UUID(int=1)),)
+        assert "`args: tuple[UUID]`" in cluster._context.target.reference.notes()["rejection"]
+    annotated = type("Annotated", (Exception,), {"__annotations__": {"args": tuple[int]}})
+    assert not lost_in_transit(annotated(UUID(int=1))).is_harmless

@@ -134,7 +134,7 @@ def test_a_large_state_is_checked(machine, call, message):
     cluster = Cluster.simulated(machine=lambda: machine(dict.fromkeys(map(str, range(5000)), 100)))
     for _ in range(15):
         cluster.send(Call(Bank.transfer, "1", "2", 1), within=5).unwrap()
-    assert LARGE_STATE in cluster._context.target.reference.skipped_checks()
+    assert LARGE_STATE in cluster._context.target.reference.notes()
     with pytest.raises(InvariantBroken, match=message):
         [cluster.send(call), cluster.send(call)]
 

@@ -4,6 +4,8 @@ from dataclasses import dataclass, field
 
 import pytest
 
+from raftsim.machine.acl_commands import put_policy_command
+from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.plain_class import adapted
 from raftsim.machine.sessions import register_command, session_command
 from raftsim.raft.log import COMMAND, Entry
@@ -127,6 +129,14 @@ def test_an_invalid_call_is_refused_before_it_is_replicated(last, detail):
     commit(station)
     assert ([outcome.kind for outcome in outcomes], loads(station)) == (["refused", "ok"], [1])
     assert detail in outcomes[0].detail
+
+
+def test_a_large_acl_command_is_not_taken_for_a_call():
+    station, text = leader_of_three(), "#" * 40_000 + '\nagent { policy = "read" }'
+    outcomes = station.ask(Command(put_policy_command("long", "", text, read_rules(text))), Command(text.encode()))
+    commit(station)
+    assert [outcome.kind for outcome in outcomes] == ["refused", "ok"]
+    assert "Table has no command" in outcomes[0].detail
 
 
 def test_stopping_refuses_a_call_that_is_being_decoded():

@@ -22,7 +22,7 @@ def check_requests(context: RunContext) -> None:
     if (reference := context.target.reference) is not None:
         for note in reference.refusals.values():
             context.say(f"warning: {note}")
-        if note := reference.skipped_checks().get(LARGE_STATE, ""):
+        if note := reference.notes().get(LARGE_STATE, ""):
             context.say(note)
     if context.target.samples is not None:
         check_hash_seeds(context)

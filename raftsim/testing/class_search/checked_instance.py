@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from raftsim.machine.base import InvalidRequest, Machine
+from raftsim.machine.base import Machine
 from raftsim.machine.plain_class import adapter_in, without_sessions
 from raftsim.machine.results import Unsendable
 from raftsim.machine.user_errors import USER_ERRORS, describe_error
@@ -66,7 +66,7 @@ def encoded(method: Method, arguments: dict[str, Any]) -> EncodedCall | None:
     try:
         call = EncodedCall(method, method.encode_call([arguments[name] for name in method.parameters], {}))
         call.arguments()
-    except (InvalidRequest, TypeError):
+    except USER_ERRORS:
         return None
     return call
 
@@ -122,7 +122,7 @@ class CheckedInstance:
         before = audit.fingerprint
         self.calls.append(call)
         try:
-            with cpu_limit(call.method, lambda: any(each.has_extremes() for each in self.calls)):
+            with cpu_limit(self._has_extremes):
                 value = audit.apply(0, request) if isinstance(request, bytes) else audit.query(request)
         except NeverFinishes as error:
             raise CallFailed(str(error), error) from error
@@ -137,8 +137,12 @@ class CheckedInstance:
             return Response(REFUSED, value, changed_state=False)
         if isinstance(value, Unsendable) or value is None:
             raise CallFailed(f"{self._describe(call)} returned a result that's too large or doesn't match its hint")
-        self._run_checks(call, value)
+        with cpu_limit(self._has_extremes):
+            self._run_checks(call, value)
         return Response(REJECTED if is_rejection(value) else OK, value, audit.fingerprint != before)
+
+    def _has_extremes(self) -> bool:
+        return any(call.has_extremes() for call in self.calls)
 
     def _run_checks(self, call: EncodedCall, response: Any) -> None:
         for name, check in self._checks.items():

@@ -19,6 +19,7 @@ from random import Random
 from typing import Any, Final, NamedTuple
 from uuid import UUID
 
+from raftsim.replicated.extremes import LONG_LOOP
 from raftsim.replicated.methods import Method
 from raftsim.testing.class_search.checked_instance import encoded
 from raftsim.testing.class_search.comparisons import boundaries
@@ -37,7 +38,6 @@ _STEPS: Final[dict[type, Sequence[Any]]] = {
     datetime: _DURATIONS,
     timedelta: _DURATIONS,
 }
-_HUGE: Final = 10**7  # A loop of this length may take seconds.
 _GOOD_RULES: Final = 30
 
 
@@ -157,7 +157,7 @@ class Chooser:
         for position in probed[:3]:
             values[position] = self._boundary(method, recipe.template, values, position, rules[scalars[position][0]])
         arguments = self._scalars.join_arguments(recipe.template, values)
-        return Choice(arguments, Recipe(recipe.template, rules), status or (), _largest(values) > _HUGE)
+        return Choice(arguments, Recipe(recipe.template, rules), status or (), _largest(values) > LONG_LOOP)
 
     def _new_rule(self, name: str, kind: type, known: KnownValues, earlier: dict[str, Any]) -> Rule:
         rng, is_ordered = self._rng, kind in _STEPS
@@ -221,7 +221,7 @@ class Chooser:
 
         # A method may rely on its type hints, even to finish.
         is_valid = encoded(method, self._scalars.join_arguments(template, values)) is not None
-        found = boundaries(values[position], run) if is_valid and _largest(values) <= _HUGE else []
+        found = boundaries(values[position], run) if is_valid and _largest(values) <= LONG_LOOP else []
         return _plus(found[(rule.boundary or 0) % len(found)], rule.step) if found else values[position]
 
 

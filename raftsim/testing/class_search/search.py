@@ -10,7 +10,7 @@ from time import process_time
 from typing import Any, Final
 
 from raftsim.machine.base import InvalidRequest
-from raftsim.machine.user_errors import CannotReplay, describe_error
+from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
 from raftsim.replicated.examples import typed_arguments
 from raftsim.replicated.markers import marker_of
 from raftsim.replicated.methods import Method
@@ -27,6 +27,7 @@ from raftsim.testing.class_search.checked_instance import (
     replay_elsewhere,
 )
 from raftsim.testing.class_search.code_paths import Path, Traced, constants_in
+from raftsim.testing.class_search.extreme_calls import ExtremeCalls
 from raftsim.testing.class_search.known_values import KnownValues
 from raftsim.testing.class_search.recipes import Choice, Chooser, Recipe
 from raftsim.testing.class_search.scalars import Scalars
@@ -39,6 +40,7 @@ CALLS_PER_EXAMPLE: Final = 500
 _MIN_CALLS: Final = 1000
 _BYTES_PER_CALL: Final = 2000  # A call counts once more for this much state, which each check has to copy.
 _CPU_S_PER_CALL: Final = 0.005  # Only a class with slow methods reaches this, which makes the search unrepeatable.
+_EXTREME_SHARE: Final = 0.125  # of the limit, as extra calls
 _WANTED_SUCCESSES: Final = 100  # of each command
 _CALLS_PER_REPLAY: Final = 1500
 _SEQUENCE_CALLS: Final = (6, 6, 12, 12, 12, 20, 20, 20, 40, 100)
@@ -93,6 +95,7 @@ class _Search:
         self._furthest: Counter[Method] = Counter()  # the longest path of a method that has yet to succeed
         self._hits: Counter[Hashable] = Counter()
         self._prefixes: dict[Hashable, list[Step]] = {}  # the shortest known way to each behavior
+        self._extreme_calls = ExtremeCalls(self._scalars)
         self._unreplayed: list[list[EncodedCall]] = []
         self._work = 0.0  # in calls
         self._work_at_discovery = 0.0
@@ -111,8 +114,24 @@ class _Search:
                 self._findings.notes["slow"] = "the test without a cluster ended early, because the methods are slow"
                 break
         self._replay()
+        if not self._findings.failure:
+            self._try_extremes(self._work + limit * _EXTREME_SHARE, deadline_s)
         self._findings.starts = self._starts()
         return self._findings
+
+    def _try_extremes(self, work_limit: float, deadline_s: float) -> None:
+        for checked, calls in self._extreme_calls.sequences():
+            if self._work >= work_limit or process_time() > deadline_s:
+                return
+            instance = CheckedInstance(self._subject, checked)
+            try:
+                for call in calls:
+                    self._count(call.method, instance.run(call))
+            except CallFailed as error:
+                self._fail(instance.calls, error, replays=False)
+                return
+            replayed = len(checked) + len(self._subject.history)
+            self._work += replayed / 10 + len(calls) * (1 + instance.size_bytes / _BYTES_PER_CALL)
 
     def _is_done(self, limit: int) -> bool:
         """Stop early if nothing new turns up, and continue for longer while a command has only a few successes."""
@@ -242,7 +261,7 @@ class _Search:
         arguments = call.json_arguments() | self._templates.extreme_argument(call.method)
         try:
             return encoded(call.method, typed_arguments(call.method, arguments))
-        except InvalidRequest:
+        except USER_ERRORS:
             return None
 
     def _check(
@@ -257,6 +276,8 @@ class _Search:
         is_ok = response.kind == OK
         behaviors: list[Hashable] = [(method, path), (method, is_ok, choice and choice.status)]
         arguments = choice.arguments if choice else call.arguments()
+        if is_ok and not (is_extreme or sequence.has_extremes):
+            self._extreme_calls.add_success([*(step.call for step in sequence.steps), call], path)
         if response.changed_state:
             if self._successes(method) == 1:
                 self._enablers.pop(method, None)
@@ -283,7 +304,7 @@ class _Search:
             self._note(behavior)
         return is_ok
 
-    def _count(self, method: Method, response: Response, result: Any) -> None:
+    def _count(self, method: Method, response: Response, result: Any = None) -> None:
         reason = describe_error(result) if isinstance(result, BaseException) and response.kind != OK else ""
         self._findings.tallies[method.name].add(response.kind, reason)
         if response.kind == REFUSED and not isinstance(response.value, InvalidRequest):

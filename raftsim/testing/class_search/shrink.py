@@ -56,7 +56,7 @@ def failure_of(subject: Subject, calls: Sequence[EncodedCall], *, replays: bool)
 def _may_fail(subject: Subject, calls: Sequence[EncodedCall]) -> bool:
     """Run calls quickly, with the slow checks only on the last one."""
     try:
-        with cpu_limit(calls[-1].method, lambda: any(call.has_extremes() for call in calls)):
+        with cpu_limit(lambda: any(call.has_extremes() for call in calls)):
             instance = CheckedInstance(subject, calls[:-1])
         instance.run(calls[-1])
     except USER_ERRORS:
@@ -147,7 +147,7 @@ class Shrinker:
     def _result(self, call: EncodedCall, state: Any) -> list[Any] | None:
         """Return the scalars in a call's result, or None if it raised."""
         try:
-            with cpu_limit(call.method, lambda: any(each.has_extremes() for each in self._failure.calls)):
+            with cpu_limit(lambda: any(each.has_extremes() for each in self._failure.calls)):
                 return [value for _, value in self._scalars.split("", call.method.function(state, **call.arguments()))]
         except USER_ERRORS:
             return None

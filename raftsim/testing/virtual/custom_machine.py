@@ -21,7 +21,7 @@ def machine_checked(world: World) -> Iterator[None]:
     try:
         yield
         world.reference.check_hash_seeds(world.names[0])
-        for note in world.reference.skipped_checks().values():
+        for note in world.reference.notes().values():
             evidence_totals.add_note(note)
     finally:
         if world.violations:

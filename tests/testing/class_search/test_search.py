@@ -4,12 +4,15 @@ import sys
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
+from functools import partial
+from random import Random
 from typing import Annotated
 
 import pytest
 from msgspec import Meta
 
-from raftsim.replicated import Replicated, command
+from raftsim.replicated import Between, Replicated, command, extremes
+from raftsim.replicated.examples import Examples
 from raftsim.replicated.schema import methods_of
 from raftsim.testing.class_search import search
 from raftsim.testing.class_search.checked_instance import Subject
@@ -105,3 +108,68 @@ def test_the_search_does_not_depend_on_the_hash_seed():
 )
 def test_boundaries(value, method, expected):
     assert boundaries(value, method) == expected
+
+
+@dataclass
+class Leases(Replicated):
+    expiries: dict[str, datetime] = field(default_factory=dict)
+
+    @command(raises=KeyError)
+    def acquire(self, key: str, expiry: datetime) -> None:
+        if key in self.expiries:
+            raise KeyError(key)
+        self.expiries[key] = expiry
+
+    @command(raises=KeyError)
+    def reap(self, key: str, now: Annotated[datetime, Meta(tz=True)]) -> bool:
+        return self.expiries[key] < now
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_an_extreme_value_that_only_breaks_a_later_call_is_always_found(seed, monkeypatch):
+    monkeypatch.setattr(search, "_MIN_CALLS", 600)
+    failure = search_calls(Subject(factory_for(Leases), methods_of(Leases)), examples=0, seed=seed).failure
+    assert "offset-naive" in str(failure.error)
+    assert [call.method.name for call in failure.calls] == ["acquire", "reap"]
+
+
+@dataclass
+class Hall(Replicated):
+    seats: int = 0
+
+    @command
+    def resize(self, seats: Annotated[int, Between(0, 10**12)]) -> None:
+        self.seats = seats
+
+
+@pytest.mark.linux
+def test_an_invariant_that_loops_over_a_huge_value_is_interrupted(monkeypatch):
+    def each_seat(_request, _response, hall):
+        assert all(seat >= 0 for seat in range(hall.seats))
+
+    monkeypatch.setattr(extremes, "_CPU_LIMIT_S", 0.02)
+    failure = search_calls(Subject(factory_for(Hall), methods_of(Hall), {}, lambda: {"seats": each_seat}), 1).failure
+    assert "each_seat was still running" in str(failure.error)
+
+
+@dataclass
+class Money:
+    amount: Decimal
+
+    def __post_init__(self):
+        self.amount = self.amount.quantize(Decimal("0.01"))  # This raises for a huge number.
+
+
+@dataclass
+class Till(Replicated):
+    last: Money | None = None
+
+    @command
+    def ring(self, price: Money) -> None:
+        self.last = price
+
+
+def test_an_argument_that_a_server_refuses_with_any_exception_is_skipped():
+    assert search_calls(Subject(factory_for(Till), methods_of(Till)), examples=1).failure is None
+    examples = Examples(Till(), partial(Random(0).getrandbits, 8))
+    assert all(examples.arguments(methods_of(Till)["ring"]) for _ in range(200))
