@@ -64,6 +64,7 @@ _COMPILED: Final = (
     "storm/change_history.py",
     "storm/cluster_queries.py",
     "storm/confirmations.py",
+    "storm/promises/client_rules.py",
     "storm/raft_rules/*.py",
 )
 # Simulations spend almost no time in these modules, so compiling them would only make the build slower.

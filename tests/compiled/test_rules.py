@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import ast
+import importlib
+import sys
 from collections.abc import Iterator
+from typing import Protocol
 
 import pytest
 
@@ -17,6 +20,7 @@ from raftsim.raft.log import Entry, HardState
 from raftsim.raft.progress import Progress
 from raftsim.server.membership_planner import PlannedChange
 from raftsim.server.pending_requests import Job
+from raftsim.server.requests import Command
 from raftsim.sim.host import Host
 
 # Objects that are compared by identity. Compiled code copies a tuple whenever it's passed.
@@ -27,6 +31,7 @@ IDENTITY = {
     "trips.progress is not progress": Progress,
     "config is self._last_config": Config,
     "job is self._first_in_line": Job,
+    "request is self._relayed": Command,
     "current is not node": ExpectedServer,
     "dst is not src": Host,
     "checked is not history": History,
@@ -82,6 +87,22 @@ RUNTIME_PROTOCOLS = tuple(runtime_protocols())
 def test_compiled_modules_avoid_unsupported_constructs() -> None:
     found = {path: [*unsupported_constructs((SOURCES / path).read_text(encoding="utf-8"))] for path in compiled_files()}
     assert {path: some for path, some in found.items() if some} == {}
+
+
+def test_swarm_has_no_interpreted_subclass_of_a_compiled_class() -> None:
+    """Such a class can be defined, but creating an instance raises TypeError."""
+    importlib.import_module("raftsim.bughunt.swarm.swarm_run")
+    compiled = {f"raftsim.{str(path).removesuffix('.py').replace('/', '.')}" for path in compiled_files()}
+    interpreted = {
+        f"{subclass.__module__}.{subclass.__name__}"
+        for name in compiled & sys.modules.keys()
+        for base in vars(sys.modules[name]).values()
+        if isinstance(base, type) and base.__module__ == name and Protocol not in base.__bases__
+        for subclass in type.__subclasses__(base)
+        if subclass.__module__.startswith(("raftsim.storm.", "raftsim.bughunt.swarm."))
+        and subclass.__module__ not in compiled
+    }
+    assert not interpreted
 
 
 def test_types_compared_by_identity_are_not_tuples() -> None:
