@@ -180,6 +180,15 @@ def test_rules_accept_other_settings_and_long_faults(options):
         cluster.verify()
 
 
+def test_rules_accept_a_disk_lost_within_the_first_timeout():
+    with Cluster.launch(cluster={"nodes": 2, "check_rules": True, "election": ["500ms", "2s"]}) as cluster:
+        cluster.wait_for_leader()
+        wiped = cluster.wipe("follower")
+        cluster.restart(wiped)
+        assert cluster.now < 1.8
+        cluster.run("3s")
+
+
 def test_attempts_can_overlap_delete_and_transfer():
     with Cluster.launch() as cluster:
         old = cluster.wait_for_leader()

@@ -222,7 +222,8 @@ class Leader:
         if settings.leader_lease:
             timeout_s = settings.election_timeout_min_s / 2 + settings.heartbeat_interval_s
         in_contact = self.followers.in_contact(now, timeout_s, generous=generous)
-        if is_quorum(config, in_contact):
+        # A reply from a lost disk may end a leadership at once, but only a whole timeout without a quorum must.
+        if is_quorum(config, in_contact) or (generous and now - server.started <= timeout_s):
             return ""
         return f"no quorum has replied in the last {timeout_s:g} s (in contact: {server.names(in_contact)})"
 
