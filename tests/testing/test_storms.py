@@ -251,3 +251,14 @@ def test_class_without_methods_gets_variants(monkeypatch):
     monkeypatch.setattr(ClusterStateMachine, "set_up", lambda self: clusters.append(repr(self.cluster)))
     search(OnFiles, 5)
     assert any("variant" in cluster for cluster in clusters)
+
+
+def test_leave_accepts_a_server_that_exits_during_its_removal():
+    with Cluster.launch(disks={"form": "bytes"}) as cluster:
+        leader = cluster.wait_for_leader()
+        cluster.put(1)
+        cluster.run("1s")
+        name = next(name for name in cluster.names if name != leader)
+        cluster.disk({"node": name, "fail": "write"})
+        cluster.leave(name)
+        assert name not in cluster.configuration().voters

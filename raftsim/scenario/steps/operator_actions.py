@@ -133,7 +133,8 @@ class Leave:
                 await self._leave_product(context, name)
             else:
                 await _remove(context, name, self.retry_policy)
-                await stop_server(context, name)
+                if context.target.is_up(name):  # A disk fault may have stopped it during the removal.
+                    await stop_server(context, name)
         context.announce("leave", self.server.text, servers, binding)
 
     async def _leave_product(self, context: RunContext, name: str) -> None:
