@@ -84,6 +84,9 @@ def _clusters(draw: st.DrawFn) -> TestedCluster:
     # Small batches and chunks would take too long with the amount of data that a test's own code may write.
     variant = draw(st.integers(0, 1000)) if _is_plain(type(test)) else 0
     if not type(test).derive_calls:
+        # Only a plain test has variants. Any other may override `cluster_for` with an earlier signature.
+        if variant:
+            return test.cluster_for(**choices, variant=variant, vary_options=True)
         return test.cluster_for(**choices, variant=variant)
     from raftsim.testing.first_calls import Start, starts  # noqa: PLC0415 - imports msgspec
 
@@ -198,14 +201,19 @@ class ClusterStateMachine(RuleBasedStateMachine):
         self._inherited_attributes = set(vars(self)) - own_attributes
 
     def cluster_for(
-        self, variant: int = 0, first_calls: Sequence[str] = (), **choices: Unpack[ClusterChoices]
+        self,
+        variant: int = 0,
+        first_calls: Sequence[str] = (),
+        *,
+        vary_options: bool = False,
+        **choices: Unpack[ClusterChoices],
     ) -> TestedCluster:
         """Create the cluster for Hypothesis's choices. The steps that a failing test prints start with this call."""
         cls = type(self)
-        head = varied_head(_head_of(cls), variant) if _is_varied(cls) else _head_of(cls)
+        head = varied_head(_head_of(cls), variant, vary_options=vary_options) if _is_varied(cls) else _head_of(cls)
         cluster = start_example(choices, head, cls.machine, cls.mutant, cls.__name__, cls.previous_machine)
         self._first_calls = first_calls if cls.derive_calls else None
-        optional = {"variant": variant, "first_calls": first_calls}
+        optional = {"variant": variant, "vary_options": vary_options, "first_calls": first_calls}
         arguments = {**choices, **{key: value for key, value in optional.items() if value}}
         cluster._expression = f"state.cluster_for({', '.join(f'{key}={value}' for key, value in arguments.items())})"
         recorder = cluster._recorder

@@ -38,8 +38,11 @@ def can_vary(head: Head) -> bool:
     return is_neutral and "clients" not in head and head.get("tier", PROTOCOL) == PROTOCOL
 
 
-def varied_head(head: Head, variant: int) -> Head:
-    """Return `head` with drawn values for the keys that it omits. Variant 0 only turns on the rules."""
+def varied_head(head: Head, variant: int, *, vary_options: bool = False) -> Head:
+    """Return `head` with drawn values for the keys that it omits. Variant 0 only turns on the rules.
+
+    Users paste variants into regression tests, so a new kind of variation needs an argument of its own.
+    """
     drawn: dict[str, Any] = {"cluster": {"check_rules": True}}
     if variant:
         rng = Random(variant)
@@ -47,7 +50,7 @@ def varied_head(head: Head, variant: int) -> Head:
         drawn["disks"] = {"form": setup.disk_form}
         drawn["settings"] = {key: getattr(setup, key) for key in _LIMITS}
         drawn["settings"]["snapshot_chunk_bytes"] = max(setup.snapshot_chunk_bytes, _MIN_CHUNK_BYTES)
-        if head.keys() <= _NEUTRAL_KEYS.keys():
+        if vary_options and head.keys() <= _NEUTRAL_KEYS.keys():
             drawn["cluster"]["raft_protocol"] = setup.raft_protocol
             for section, values in rng.choice(_OPTIONS).items() if rng.random() < _OPTIONS_SHARE else ():
                 drawn[section] |= values

@@ -54,10 +54,24 @@ def test_nothing_is_added_if_a_request_rule_is_off(rule):
 
 def test_protocol_options_only_vary_without_conditions():
     def has_leases(head):
-        return any("lease_reads" in varied_head(head, variant)["settings"] for variant in range(1, 60))
+        heads = [varied_head(head, variant, vary_options=True) for variant in range(1, 60)]
+        return any("lease_reads" in varied["settings"] for varied in heads)
 
     assert has_leases({})
     assert not has_leases({"expect": [{"elections": 1}]})
+
+
+def test_pasted_variant_keeps_its_options():
+    def options(**arguments):
+        state = type("Subject", (ClusterStateMachine,), {})()
+        cluster = state.cluster_for(seed=0, nodes=3, snapshot_threshold=3, **arguments)
+        cluster.close()
+        assert all(f"{key}={value}" in repr(cluster) for key, value in arguments.items())
+        section = cluster._scenario.cluster
+        return section.raft_protocol, section.settings.pre_vote, section.settings.fast_failover
+
+    assert {options(variant=variant) for variant in range(1, 9)} == {options()}
+    assert len({options(variant=variant, vary_options=True) for variant in range(1, 9)}) > 1
 
 
 def test_collector_gets_its_thresholds_back():
