@@ -165,6 +165,9 @@ class ServerInfo(Protocol):
     def new_id(self) -> str:
         """Return a random, unguessable UUID."""
 
+    def jitter(self, max_s: float) -> float:
+        """Return a random duration of up to `max_s`."""
+
 
 class AgentView(ServerInfo, Protocol):
     """What the HTTP server needs from the agent: server information and a way to send requests to the node."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import random
 from collections.abc import AsyncGenerator, Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from http import HTTPStatus
@@ -195,6 +196,9 @@ class FakeAgent:
 
     def new_id(self) -> str:
         return NEW_ID
+
+    def jitter(self, max_s: float) -> float:
+        return random.uniform(0, max_s)
 
     def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None:
         self.asked.append(request)

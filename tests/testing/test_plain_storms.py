@@ -97,6 +97,16 @@ def test_attempts_can_watch_and_call_the_operator_api(tier):
         cluster.verify()
 
 
+def test_blocking_operator_request_is_deterministic():
+    def end():
+        with Cluster.launch() as cluster:
+            cluster.wait_for_leader()
+            cluster.attempt({"operator": {"get": "/v1/vars?index=1000&wait=1s"}}, within="5s")
+            return cluster.now
+
+    assert 1.5 < end() == end()
+
+
 @pytest.mark.filterwarnings("error")
 def test_unfinished_backup_is_discarded_quietly():
     with Cluster.launch() as cluster:

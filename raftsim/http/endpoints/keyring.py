@@ -64,7 +64,7 @@ def signing_keys(request: HttpRequest, info: ServerInfo) -> Steps:
 def _read(request: HttpRequest, info: ServerInfo) -> Generator[Any, Any, tuple[list[RootKey], dict[str, str]]]:
     """Return the keys, sorted by ID as in Nomad, and the response headers."""
     params = regional_params(request, info)
-    stored = (yield blocking_query(root_keys.QUERY, params)).value
+    stored = (yield blocking_query(root_keys.QUERY, params, info)).value
     keys = sorted(_keyring(stored["policy"], info).keys, key=lambda key: key.id)
     return keys, consistency_headers(stored["index"], params, info)
 

@@ -50,7 +50,7 @@ def list_namespaces(request: HttpRequest, info: ServerInfo) -> Steps:
     A token sees only the namespaces that its policies mention.
     """
     params = regional_params(request, info)
-    result = (yield blocking_query(STORED_OBJECTS.query, params)).value
+    result = (yield blocking_query(STORED_OBJECTS.query, params, info)).value
     used = (yield _ALL_VARIABLES).value["variables"].namespaces()
     namespaces = yield from computed(_namespaces(result["policies"], used))
     return list_response(
@@ -74,7 +74,7 @@ def handle_namespace(request: HttpRequest, info: ServerInfo) -> Steps:
     params = regional_params(request, info)
     if request.method == "DELETE":
         return (yield from _delete(name))
-    result = (yield blocking_query(STORED_OBJECTS.query, params)).value
+    result = (yield blocking_query(STORED_OBJECTS.query, params, info)).value
     used = [name] if (yield _ALL_VARIABLES).value["variables"].has_namespace(name) else []
     namespaces = yield from computed(_namespaces(result["policies"], used))
     headers = consistency_headers(result["index"], params, info)

@@ -61,7 +61,7 @@ def _list(kind: AbsentKind, request: HttpRequest, info: ServerInfo) -> Steps:
     if kind.has_uuids and (non_hex := re.search("[^0-9a-f-]", params.prefix)):
         problem = f"Invalid UUID: encoding/hex: invalid byte: U+{ord(non_hex[0]):04X} '{non_hex[0]}'"
         raise HttpError(500, f"{kind.singular} lookup failed: index error: {problem}")
-    yield blocking_query(("acl-bootstrap",), replace(params, index=MAX_INT64 if params.index else 0))
+    yield blocking_query(("acl-bootstrap",), replace(params, index=MAX_INT64 if params.index else 0), info)
     names = [name for name in kind.built_in if name.startswith(params.prefix)]
     if names:
         names = yield from computed(_readable_pools(names, request.access))

@@ -93,7 +93,7 @@ class SimAgent:
         self._inputs: Inputs = serving.inputs if serving else world
         self._telemetry = serving.telemetry[name] if serving else None
         self.events = self._telemetry.events if self._telemetry else Events()
-        self._uuids = Random(f"{world.seed}/uuids/{name}/{world.events}")
+        self._rng = Random(f"{world.seed}/uuids/{name}/{world.events}")
         self._pending: dict[Callable[[Outcome], None], object] = {}  # handles to pass to `hang_up`
 
     @property
@@ -107,7 +107,10 @@ class SimAgent:
     def new_id(self) -> str:
         if self._serving:  # IDs also serve as token secrets, and the web UI displays the seed.
             return str(uuid.uuid4())
-        return str(uuid.UUID(int=self._uuids.getrandbits(128), version=4))
+        return str(uuid.UUID(int=self._rng.getrandbits(128), version=4))
+
+    def jitter(self, max_s: float) -> float:
+        return self._rng.uniform(0, max_s)
 
     # Configuration
 
