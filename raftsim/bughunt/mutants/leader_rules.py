@@ -5,12 +5,14 @@ from __future__ import annotations
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.rules import (
     leader_is_deposed,
+    leader_loses_new_quorum,
     messages_are_duplicated,
     servers_restart,
     transfers_fail_and_succeed,
     voter_fails_during_removal,
     voters_are_replaced,
 )
+from raftsim.check.logs import LeaderAppendOnly
 from raftsim.raft import (
     commitment,
     config,
@@ -194,6 +196,22 @@ def rollback_asks_old_quorum() -> None:
     Source: Raft dissertation section 4.2 (a change must preserve availability)
     """
     edit(membership, "roll_back_change", ("has_quorum(raft, pending, now)", "has_quorum(raft, committed, now)"))
+
+
+@with_reproducer(leader_loses_new_quorum)
+@mutant(
+    "B94", "a rollback overwrites the change", needs=("membership", "partition"), failed_check=LeaderAppendOnly.name
+)
+def rollback_overwrites_change() -> None:
+    """A leader rolls back a change by replacing its entry, instead of appending another.
+
+    A follower that has the change keeps it, because both entries have the same index and term.
+
+    Source: Raft Figure 3 (Leader Append-Only)
+    """
+    edit(RaftState, "append", ("assert self.role != LEADER", "pass"))
+    overwrite = "raft.append(change_index, [Entry(raft.term, CONFIG, committed)])\n    rollback_index = change_index"
+    edit(membership, "roll_back_change", ("rollback_index = _append(raft, committed, now)", overwrite))
 
 
 @with_reproducer(transfers_fail_and_succeed)

@@ -109,6 +109,18 @@ def voter_fails_during_removal(seed: int) -> None:
     world.run(2)
 
 
+def leader_loses_new_quorum(seed: int) -> None:
+    """Isolate a voter that a removal needs, as soon as the removal starts. Only the invariants are checked."""
+    world = World(3, seed=seed, settings=Settings(check_quorum=False))
+    leader = elected(world)
+    _write(world, 1)
+    needed, removed = (name for name in world.names if name != leader)
+    world.submit(leader, RemovePeer(id=world.ids[removed]))
+    world.run_until(lambda: not leading(world).open_to_change, 5)
+    world.isolate(needed)
+    world.run(2)
+
+
 def transfers_fail_and_succeed(seed: int) -> None:
     """Transfer leadership to a voter that's isolated. Then repeat that, and let the voter catch up in the meantime."""
     world, leader, target, _ = _start(seed)
