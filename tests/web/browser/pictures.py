@@ -61,7 +61,7 @@ def peer_removal(page: Page) -> None:
             page.get_by_role("button", name="Write").click()
             expect(page.locator("#rows .applied .command")).to_have_count(3)
             for button, part, text, name in (
-                ("Kill the leader", "#result", "could commit", "live"),
+                ("Kill the leader", "#headline", re.compile(r"Leader: n\d \(2/3"), "live"),
                 ("Remove", "#change-response", "200 OK", "peer-removal"),
             ):
                 page.locator(".next", has_text=button).click()
