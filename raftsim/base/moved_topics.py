@@ -106,6 +106,7 @@ MOVED_SECTIONS: Final = {
     "mutants#time-to-find-each-mutant": "benchmarks#mutants",
     "operations#mixed-releases": "mixed-releases",
     "repairs#other-untested-repairs": "repairs",
+    "run-a-local-cluster#add-latency": "run-a-local-cluster#slow-down-links-and-disks",
     "scenario-language#autopilot": "real-products#autopilot-settings",
     "scenario-language#needs-and-optional": "real-products#needs-and-optional",
     "scenario-language#product": "real-products#how-the-products-behave",

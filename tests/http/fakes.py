@@ -46,6 +46,9 @@ class FakeFaults:
     def report(self) -> dict[str, Any]:
         return {"links": sorted(self.blocked)}
 
+    def active(self):
+        return {"blocked": sorted(self.blocked)}
+
 
 def status_of(role: str = "leader", **changes: Any) -> dict[str, Any]:
     return {
