@@ -33,6 +33,7 @@ def enforce_rules(world: World, raft_rules: RaftRules, *, autopilot: bool) -> No
         rules.on_violation = world.violations.append
     if autopilot:
         AutopilotRules(world).on_violation = world.violations.append
+    del counts[FAULT]  # Removing a listener while its list is being notified would skip the next one.
     added = [(kind, listener) for kind, count in counts.items() for listener in world.listeners[kind][count:]]
 
     def stop_if_unsupported(event: Event) -> None:

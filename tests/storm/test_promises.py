@@ -12,6 +12,10 @@ from raftsim.server.membership_requests import MembershipRequests
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.read_requests import ReadRequests
 from raftsim.server.requests import BUSY, Command, Query, TransferLeadership
+from raftsim.sim.world import World
+from raftsim.storm.all_rules import enforce_rules
+from raftsim.storm.raft_rules.checked_raft import RaftRules
+from raftsim.trace.events import FAULT
 
 
 def retry_in_session(world, server):
@@ -84,3 +88,13 @@ def test_transfer_may_outlast_its_request():
     assert world.request(leader, TransferLeadership(world.ids[follower])).kind == "unknown"
     world.run(2)
     assert world.request(leader, put("key", "after")).ok
+
+
+def test_fault_that_stops_the_rules_reaches_every_listener():
+    rules, faults = RaftRules(), []
+    world = World(3, seed=0, raft_factory=rules.raft_factory)
+    enforce_rules(world, rules, autopilot=False)
+    world.listeners[FAULT].append(lambda event: faults.append(event.subject[0]))
+    world.crash("n1")
+    world.wipe("n1")
+    assert "wipe" in faults
