@@ -179,10 +179,11 @@ def test_invalid_link_faults_change_nothing(body: bytes) -> None:
 
 def test_faults_are_changed_and_their_effects_reported() -> None:
     agent = FakeAgent(faults=FakeFaults())
-    assert respond(agent, "PUT", FAULT, b'{"active":{"blocked":["a"]},"links":["a"]}').body == b'{"links":["a"]}'
+    report = b'{"active":{"blocked":["a"]},"links":["a"]}'
+    assert respond(agent, "PUT", FAULT, b'{"links":["a"]}').body == report
     refused = respond(agent, "PUT", FAULT, b'{"nonsense":1}')
     assert (refused.status, refused.body) == (400, b"no such fault")
-    assert respond(agent, "GET", FAULT).body == b'{"active":{"blocked":["a"]},"links":["a"]}'
+    assert respond(agent, "GET", FAULT).body == report
 
 
 @pytest.mark.parametrize("path", [LINK, FAULT])
