@@ -22,6 +22,8 @@ from raftsim.testing.hypothesis_versions import HAS_ALPHABETS
 from raftsim.testing.machine_factory import factory_for
 
 _CHOICES: Final = st.sampled_from(range(256))
+# `codec="utf-8"` selects the same characters, but takes a second to find them in each new directory.
+_ENCODABLE: Final = st.characters(max_codepoint=0xD7FF) | st.characters(min_codepoint=0xE000)
 LARGE: Final = 10_000  # A method may loop or allocate in proportion to a number, so larger ones are extremes.
 
 
@@ -68,12 +70,11 @@ def _arguments(draw: st.DrawFn, name: str) -> dict[str, Any]:
 
 def any_value(info: types.StrType | types.IntType | types.FloatType) -> st.SearchStrategy[Any]:
     if isinstance(info, types.StrType):
-        characters = st.characters(codec="utf-8") if HAS_ALPHABETS else st.characters().filter(_is_encodable)
         if info.pattern and HAS_ALPHABETS:
-            return st.from_regex(info.pattern, alphabet=characters)
+            return st.from_regex(info.pattern, alphabet=st.characters(codec="utf-8"))
         if info.pattern:
             return st.from_regex(info.pattern).filter(_is_encodable)
-        return st.text(characters, min_size=info.min_length or 0, max_size=info.max_length)
+        return st.text(_ENCODABLE, min_size=info.min_length or 0, max_size=info.max_length)
     low, high = number_range(info)
     return st.floats(low, high) if isinstance(info, types.FloatType) else st.integers(int(low), int(high))
 
