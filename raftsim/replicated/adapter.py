@@ -48,14 +48,10 @@ class ClassAdapter:
     def decode_ahead(self, request: bytes | tuple[Any, ...], *, is_committed: bool) -> Slices[None]:
         """See `machine.base.DecodeAhead`."""
         call = _call_in(request)
-        if call is None or self._decoded.has(call, is_committed=is_committed):
-            return
-        try:
+        if call is not None and not self._decoded.has(call, is_committed=is_committed):
             method, encoded = self._parse(request)
-        except InvalidRequest:
-            return  # It may be meant for another layer, as an ACL policy is.
-        arguments = yield from method.decoder.decode_in_slices(encoded, is_committed=is_committed)
-        self._decoded.add(call, arguments, is_committed=is_committed)
+            arguments = yield from method.decoder.decode_in_slices(encoded, is_committed=is_committed)
+            self._decoded.add(call, arguments, is_committed=is_committed)
 
     def apply(self, _index: int, data: bytes) -> Any:
         method, arguments = self._parse(data)
