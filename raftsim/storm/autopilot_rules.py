@@ -28,7 +28,7 @@ class _Health:
 class AutopilotRules(Rules):
     def __init__(self, world: World) -> None:
         super().__init__(world, LEADER_RULES)
-        self._health: dict[tuple[int, str], _Health] = {}  # by term and follower ID
+        self._health: dict[tuple[str, int, str], _Health] = {}  # by leader name, term, and follower ID
         world.listeners[SEND].append(self._on_send)
         world.listeners[DELIVER].append(self._on_deliver)
         world.listeners[REQUEST].append(self._on_request)
@@ -36,9 +36,11 @@ class AutopilotRules(Rules):
     def _on_deliver(self, event: Event) -> None:
         reply = event.subject
         if isinstance(reply, (AppendReply, InstallReply)):
-            health = self._health.get((reply.term, reply.src))
+            # A deposed leader also gets replies from the next term, but its clock says nothing about that term.
+            key = event.node, reply.term, reply.src
+            health = self._health.get(key)
             if health is None:
-                health = self._health[reply.term, reply.src] = _Health()
+                health = self._health[key] = _Health()
             health.replied, health.silent_since = self._clock(event.node), inf
             health.healthy_since.setdefault(reply.incarnation, health.replied)
 
@@ -47,7 +49,7 @@ class AutopilotRules(Rules):
         message = event.subject
         if not isinstance(message, Append):
             return
-        health = self._health.get((message.term, message.dst))
+        health = self._health.get((event.node, message.term, message.dst))
         now = self._clock(event.node)
         if health is None or not health.healthy_since or now < health.replied + CHECK_INTERVAL_S / 4:
             return
@@ -65,7 +67,7 @@ class AutopilotRules(Rules):
         _, id, _ = request.changes[0]
         name = self._world.name_of(id)
         if request.rule == STABLE:
-            health = self._health.get((self._raft(leader).term, id)) or _Health()
+            health = self._health.get((leader, self._raft(leader).term, id)) or _Health()
             healthy_s = self._clock(leader) - min(health.healthy_since.values(), default=inf)
             required_s = self._setting(leader, "server_stabilization_time_ns") / 1e9
             if healthy_s < required_s - ROUNDING_S:
