@@ -324,8 +324,8 @@ class Comparison:
             yield f"wrong count: {dict(counts)}, but the run was told to send {sent} writes"
         if self._log.stored is not None and trial.case.load != CLIENTS:
             stored = sum(path.startswith(PUT_PREFIXES) for path in self._log.stored)
-            # A backlog can drain during the read. The observer writes more often, so it has the larger share.
-            late = sum(write.acknowledged_s >= trial.end_s for write in self._log.writes)
+            # The read can miss a put that was still in flight when the observer finished.
+            late = counts["ok"] - trial.figures.acknowledged_writes
             for acknowledged in {counts["ok"], self._figures["acknowledged_writes"]}:
                 if not acknowledged - late <= stored <= acknowledged + counts["unknown"]:
                     yield f"wrong count: {acknowledged} acknowledged, {counts['unknown']} unknown, and {stored} stored"
