@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +19,7 @@ from raftsim.cli.printing.cluster_notices import advise, show_selection
 from raftsim.cli.printing.cluster_output import cluster_command, export_line, name_options
 from raftsim.cli.printing.results import command_line, suggestion
 from raftsim.cli.printing.tables import show_hint
-from raftsim.cli.printing.terminal import Style, show, styled
+from raftsim.cli.printing.terminal import Style, is_terminal, show, styled
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.live_view import link_live_view
@@ -103,7 +104,7 @@ def start(*, name: str | None, **settings: Any) -> None:
     print(command_line(export_line(local.environment(leader.http_address)), indent=""))
     if is_new and local.plan.spec.acl:
         print(suggestion("==> ACLs are enabled. To create the initial token, run", "raftsim acl bootstrap"))
-    if is_new:
+    if is_new and is_terminal(sys.stdout):
         attach = " ".join(["raftsim ui -attach", *name_options(local.directory)])
         show_hint(f"to open the dashboard and the web UI, run:\n    {attach}")
 
