@@ -40,3 +40,19 @@ async def test_partition_and_removal_leave_the_cluster_running(visit: Visit) -> 
         assert ui.end(signal.SIGINT) == 0
         assert servers()[old]["membership"] == "removed"
         assert_has_its_data(*others)
+
+
+async def test_servers_that_were_down_or_are_added_later(visit: Visit) -> None:
+    with started():
+        cluster("node kill", "n3")
+        with running(*ATTACH, real=True) as ui:
+            page = await visit(ui.wait_for("Web UI").split()[-1])
+            await expect(page.get_by_role("button", name=re.compile(r"^n\d, leader"))).to_be_visible()
+
+            cluster("node add")
+            await expect(page.locator("#facts")).to_contain_text("4 servers")
+            await page.get_by_role("button", name=re.compile("^n4, ")).click()
+            await page.get_by_role("button", name="Add as non-voter").click()
+            await expect(page.get_by_role("button", name="Promote to voter")).to_be_visible()
+            await expect(page.get_by_role("button", name="n3, down").locator(".term")).to_have_text("?")
+            await visit.leave()

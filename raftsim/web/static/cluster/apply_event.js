@@ -42,7 +42,7 @@ const HANDLERS = {
     const source = at(server.disk, base_index)?.term === base_term ? server.disk : state.committed;
     const prefix = at(source, base_index) ? upTo(source, base_index) : startingAfter(base_index, base_term);
     const log = replaced(prefix, base_index + 1, toPlaces(base_index + 1, entries, variants));
-    Object.assign(server, newServer(), { up: true, term: hard.term, vote: hard.vote, log, disk: log });
+    Object.assign(server, newServer(), { up: true, seen: "up", term: hard.term, vote: hard.vote, log, disk: log });
     server.snapshot = server.commit = snapshot?.index ?? 0;
     server.heard = event.time;
     const configOffset = entries.findLastIndex((/** @type {any} */ entry) => entry.kind === CONFIG);
@@ -63,6 +63,7 @@ const HANDLERS = {
   synced: (server, seq, _, state) => markDurable(server, seq, state),
   crash(server, seq, _, state) {
     markDurable(server, seq, state);
+    server.seen ||= "down";
     const { disk: log } = server;
     Object.assign(server, { up: false, paused: false, role: "follower", leader: null, pending: [], log, lease: null });
   },

@@ -23,6 +23,7 @@ import { EMPTY } from "./log.js";
 /**
  * The state of one server.
  *
+ * - `seen` is "down" if the trace only has the server's crash, as when it was down before the web UI attached.
  * - `log` is the in-memory log, and `disk` is the durable log.
  * - `heard` is when the server last reset its election timer.
  * - `cut` is the log as it was before the last truncation.
@@ -34,7 +35,7 @@ import { EMPTY } from "./log.js";
  *   leader: string | null, configIndex: number, config: any, log: Log, disk: Log, pending: readonly Pending[],
  *   commit: number, applied: number, snapshot: number, heard: number, cut: {time: number, log: Log} | null,
  *   votes: readonly string[], match: Readonly<Record<string, number>>, lease: Lease | null,
- *   incoming: {index: number, bytes: number} | null,
+ *   incoming: {index: number, bytes: number} | null, seen: "" | "down" | "up",
  * }} Server
  */
 /** @typedef {{seq: number, time: number, src: string, dst: string, message: any, copies: number}} InFlight */
@@ -72,6 +73,7 @@ export const newServer = () => ({
   match: {},
   lease: null,
   incoming: null,
+  seen: "",
 });
 
 /** @param {Iterable<string>} names @param {number} lease_s @returns {State} */

@@ -141,7 +141,8 @@ export class ClusterDiagram {
       const hideRole = isPlain && server.up && (server.role === "follower" || points.size === 1);
       const removed = isRemoved(name, state, run.names);
       const text = removed ? "removed" : hideRole ? "" : roleText(server, points.size > CROWDED_ABOVE);
-      const inside = isPlain ? (server.up && run.variants.value(server.log, server.commit)) || "" : String(server.term);
+      const term = server.seen === "down" ? "?" : String(server.term);
+      const inside = isPlain ? (server.up && run.variants.value(server.log, server.commit)) || "" : term;
       const write = server.up && showsValues(points) && run.variants.lastWrite(server.log, server.applied);
       const texts = {
         shortName: names.get(name) ?? name,

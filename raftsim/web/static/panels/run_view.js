@@ -113,7 +113,7 @@ export class RunView {
   /** Pick up the run's new events. */
   extend() {
     const { player, run } = this;
-    if (!run.live) this.#drawHeader();
+    this.#drawHeader();
     player.extend();
     // A violation stops the clock.
     if ((player.live || player.returns) && run.ending) player.go(run.markers.violation?.seq ?? run.count);

@@ -8,6 +8,12 @@ import { duration } from "../page/number_format.js";
 
 const COLUMNS = ["Server", "State", "Term", "Leader", "Last index", "Committed", "Applied", "Last contact"];
 
+/**
+ * Another product's server reports a commit index but no entries.
+ * @param {import("../cluster/cluster_state.js").Server} server
+ */
+const isLogKnown = ({ seen, commit, log }) => seen !== "down" && (!commit || log.last > 0);
+
 export class ServersTable {
   /** The table's cells, by row and then column. @type {HTMLTableCellElement[][]} */
   #cells = [];
@@ -24,11 +30,11 @@ export class ServersTable {
     const rows = [...state.servers].map(([name, server]) => [
       name,
       statusText(server, serverStatus(name, moment)),
-      server.term,
+      server.seen === "down" ? "unknown" : server.term,
       server.leader === null ? "none" : run.names.of(server.leader),
-      server.commit && !server.log.last ? "unknown" : server.log.last,
-      server.commit,
-      server.commit && !server.log.last ? "unknown" : server.applied,
+      isLogKnown(server) ? server.log.last : "unknown",
+      server.seen === "down" ? "unknown" : server.commit,
+      isLogKnown(server) ? server.applied : "unknown",
       server.up ? `${duration(time - server.heard)} ago` : "",
     ]);
     for (const [row, texts] of rows.entries()) {
