@@ -498,7 +498,8 @@ class LocalCluster:
         try:
             node.await_ready(deadline)
         except ClusterError as error:
-            if not (faults_file_of(node).get("disk", {}).keys() - {"sync", "slow"} or corrupt_offsets(node)):
+            disk = faults_file_of(node).get("disk")  # A user can edit the file.
+            if not ((isinstance(disk, dict) and disk.keys() - {"sync", "slow"}) or corrupt_offsets(node)):
                 raise
             command = f"raftsim cluster heal -all -name={self.directory.name}"
             raise ClusterError(f"{error}. Its disk has an injected fault. To clear it, run '{command}'") from None

@@ -124,8 +124,14 @@ class ClusterNode:
         return (self.raft_dir / IDENTITY_FILE).exists() or any((self.raft_dir / WAL).glob("*.wal"))
 
     def has_all_files(self) -> bool:
-        """Return whether the server has the files that it needs to restart with its data."""
-        return (self.raft_dir / IDENTITY_FILE).exists() and any((self.raft_dir / WAL).glob("*.wal"))
+        """Return whether the server has the files that it needs to restart with its data, or may have them."""
+        try:
+            (self.raft_dir / IDENTITY_FILE).stat()
+            return any(path.suffix == ".wal" for path in (self.raft_dir / WAL).iterdir())
+        except (FileNotFoundError, NotADirectoryError):
+            return False
+        except OSError:  # Files that can't be listed aren't lost, so they must not be wiped.
+            return True
 
     def has_config(self) -> bool:
         return (self.directory / CONFIG).exists()
@@ -162,9 +168,16 @@ class ClusterNode:
     def process(self) -> ProcessId | None:
         """Return this node's most recent process, whether or not it's still running."""
         process = read_process(self.directory / "pid")
-        if process or self.runs_product or self.has_config():
+        if process or self.runs_product or not self._has_lost_pid_file():
             return process
-        return next(iter(launched_agents(self.directory.parent, self.plan.name)), None)  # Its directory was deleted.
+        return next(iter(launched_agents(self.directory.parent, self.plan.name)), None)
+
+    def _has_lost_pid_file(self) -> bool:
+        """A server also has no PID file before its first launch, or after an interrupted one (see `await_orphan`)."""
+        try:
+            return not self.has_config() or (self.log_path.exists() and not _is_locked(self.log_path))
+        except OSError:
+            return False
 
     def state(self) -> str:
         """Return RUNNING, PAUSED, or DEAD."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import signal
 import subprocess
@@ -115,3 +116,45 @@ def test_each_server_runs_in_a_separate_session(tmp_path: Path) -> None:
             assert shown.startswith(f"{sys.executable} -P -m raftsim agent -config={node.directory}/agent.json ")
     finally:
         cluster.destroy()
+
+
+@pytest.mark.parametrize("error", [errno.EACCES, errno.EIO], ids=errno.errorcode.get)
+def test_files_that_cannot_be_listed_are_not_missing(tmp_path, monkeypatch, error):
+    node = LocalCluster.create(tmp_path / "cluster", ClusterSpec(nodes=1, http_port=0, rpc_port=0)).nodes["n1"]
+    assert not node.has_all_files()
+    (node.raft_dir / "wal").mkdir(parents=True)
+    (node.raft_dir / "identity.json").touch()
+    (node.raft_dir / "wal" / "0000000001.wal").touch()
+
+    def fail(*_):
+        raise OSError(error, os.strerror(error))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "scandir", fail)
+        patch.setattr(os, "listdir", fail)
+        assert node.has_all_files()
+
+
+def test_server_without_a_pid_file_is_found_and_stopped(tmp_path):
+    cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(nodes=1, http_port=0, rpc_port=0), tied=True)
+    cluster.start()
+    node = cluster.nodes["n1"]
+    process = node.process()
+    try:
+        (node.directory / "pid").unlink()
+        assert node.process() == process
+        cluster.stop()
+        assert process.state() == DEAD
+    finally:
+        process.signal(signal.SIGKILL)
+        node._child.wait()
+
+
+def test_malformed_faults_file_is_reported_when_the_server_starts(tmp_path):
+    spec = ClusterSpec(nodes=1, http_port=0, rpc_port=0, faults=True)
+    cluster = LocalCluster.create(tmp_path / "cluster", spec, tied=True)
+    path = cluster.nodes["n1"].faults_path
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text('{"disk": 5}')
+    with pytest.raises(ClusterError, match=r"n1 failed to start: .*faults\.json"):
+        cluster.start()
