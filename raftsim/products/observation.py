@@ -217,6 +217,8 @@ class LocalProcess:
     log: LogSummary | None = None
     is_empty: bool = False
     is_corrupt: bool = False
+    rejected_file: str = ""  # a file without data that keeps it from starting
+    taken_address: str = ""  # an address that it couldn't listen on
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

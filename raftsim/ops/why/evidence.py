@@ -34,7 +34,11 @@ def own_view(own: Observation, case: Case) -> str:
 def _sentences(server: Server, case: Case) -> Iterator[str]:
     api, claim = server.observation, case.cluster.claim
     if server.process and (server.process.paused or not server.process.running):
-        return  # The summary says all that's known.
+        if server.process.is_corrupt:
+            yield "Its data is corrupt."
+        elif server.process.is_empty:
+            yield "Its disk has no data."
+        return
     if server.foreign:
         yield f"The server at {server.foreign.address} reports a different cluster."
     elif api and api.responded:

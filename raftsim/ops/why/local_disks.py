@@ -12,6 +12,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.log_corruption import corrupt_offsets
 from raftsim.local_cluster.recovery_journal import is_unfinished
+from raftsim.local_cluster.start_obstacles import rejected_file, taken_address
 from raftsim.local_cluster.stored_logs import StoredLog, read_stored_log
 from raftsim.products.observation import LocalProcess, LogSummary, Member, Origin
 from raftsim.server.raft_status import quorums, removals
@@ -34,6 +35,8 @@ def _with_disk(process: LocalProcess, cluster: LocalCluster) -> LocalProcess:
     node = cluster.nodes[process.name]
     if process.running and not process.paused:
         return process
+    if process.stop_reason:
+        process = replace(process, rejected_file=str(rejected_file(node) or ""), taken_address=taken_address(node))
     if process.lacks_files or corrupt_offsets(node):  # Resuming it or clearing the fault may bring its data back.
         return process
     try:

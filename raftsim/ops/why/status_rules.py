@@ -221,6 +221,8 @@ def _slow_disks(case: Case) -> Iterator[Finding]:
 
 def _unanswered_votes(case: Case) -> Iterator[Finding]:
     """Report vote requests that connected servers ignore. Either side's disk can cause that, so no server is listed."""
+    if any(fault.is_blocking and fault.is_on_links for fault in case.faults):  # A one-way cut also drops them.
+        return
     for status in statuses(case):
         election = status["why"]["last_election"]
         if status["leader"] or not election or case.cluster.has_quorum is not False:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from collections.abc import Iterator, Sequence
 
 from raftsim.base.phrases import listed
@@ -16,17 +17,24 @@ def names(replicas: Sequence[Replica], conjunction: str = "and") -> str:
     return listed(sorted(replica.name for replica in replicas), conjunction)
 
 
-def bring_back(replica: Replica, condition: str = "") -> Step:
+def bring_back(replica: Replica, condition: str = "") -> Iterator[Step]:
     name, process = replica.name, replica.process
     if replica.presence is Presence.PAUSED:
-        return _node_step(f"Resume {name}" if process else f"Resume or restart {name}'s process", "resume", replica)
-    if process:
+        yield _node_step(f"Resume {name}" if process else f"Resume or restart {name}'s process", "resume", replica)
+        return
+    if process and process.rejected_file:
+        command = shlex.join(["mv", process.rejected_file, f"{process.rejected_file}.rejected"])
+        yield Step(f"Move aside the file that {name} rejected", command, condition=condition, servers=replica.keys)
+        description = f"Start {name}"
+    elif process and process.taken_address:
+        description = f"Stop the program that's listening on {process.taken_address}, and start {name}"
+    elif process:
         description = f"Fix the error that stopped {name}, and start it" if process.stop_reason else f"Start {name}"
     elif replica.presence is Presence.DOWN:
         description = f"Start {name} with its existing data. If it exits again, check its log"
     else:
         description = f"Check that {name} is running and that its network works"
-    return _node_step(description, "restart", replica, condition)
+    yield _node_step(description, "restart", replica, condition)
 
 
 def restore_links(replicas: Sequence[Replica]) -> Step:

@@ -30,14 +30,19 @@ def rebuild(lost: Sequence[Replica], history: History, api: ApiSteps) -> Iterato
             yield from host_steps.start_empty([replica], others[0])
             yield from (other.join(replica), other.promote(replica, replica.id))
         else:
-            yield from (api.back_up(history.backup_name), *wipe, host_steps.restart_and_wait(replica))
+            yield api.back_up(history.backup_name)
+            yield from host_steps.discard([replica], f"the backup succeeded, and {condition}")
+            yield host_steps.restart_and_wait(replica)
             yield api.restore(history.backup_name, condition)
 
 
 def start_over(survivor: Replica, replicas: Sequence[Replica], history: History, api: ApiSteps) -> Iterator[Step]:
     """Yield the steps for a lost quorum whose newest log was deleted. A recovery would stop the only copy."""
     api = replace(api, contact=survivor)
-    condition = f"you can't put {survivor.name}'s files back, and accept losing any writes that it hasn't applied"
+    condition = (
+        f"the backup succeeded, you can't put {survivor.name}'s files back, and you accept losing any writes that it"
+        " hasn't applied"
+    )
     yield api.back_up(history.backup_name, "-stale")
     yield from host_steps.bootstrap_locally(replicas, condition)
     yield from (api.await_leader(), api.restore(history.backup_name, condition))

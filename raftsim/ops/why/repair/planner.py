@@ -90,7 +90,7 @@ def _plan_without_data(replicas: Sequence[Replica], findings: Sequence[Finding])
         return Repair(
             tuple(host_steps.bootstrap_locally(replicas, "you accept an empty cluster (no server has usable data)"))
         )
-    steps = [host_steps.bring_back(replica) for replica in unknown if replica.presence in ABSENT]
+    steps = [step for replica in unknown if replica.presence in ABSENT for step in host_steps.bring_back(replica)]
     steps += _inspections(findings)
     if len(replicas) < 2 or len(unknown) == len(replicas):
         return Repair(tuple(steps))
@@ -134,7 +134,7 @@ class _Planner:
             if replica.presence in ABSENT:
                 # With retry_join, starting a removed server would add it back.
                 is_outsider = kept.leader and not kept.member(replica) and replica.id not in kept.log.removals
-                yield host_steps.bring_back(replica, f"{replica.name} should be a member" if is_outsider else "")
+                yield from host_steps.bring_back(replica, f"{replica.name} should be a member" if is_outsider else "")
         if not self._case.faults and (suspects := self._with_broken_links()):
             yield host_steps.restore_links(suspects)
         yield from _inspections(self._findings)

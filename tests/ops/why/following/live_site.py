@@ -11,6 +11,7 @@ import os
 import re
 import shlex
 import shutil
+import subprocess
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
@@ -202,7 +203,9 @@ class LiveSite:
         if not command or re.search("is permanently lost|you can't bring back", condition):
             return
         self._accept_loss(condition, command)
-        if (ended := self.raftsim(command.removeprefix("raftsim "))).code:
+        if command.startswith("mv "):
+            subprocess.run(shlex.split(command), check=True)
+        elif (ended := self.raftsim(command.removeprefix("raftsim "))).code:
             raise StepFailed(f"{command}: {ended.err}")
 
     def _accept_loss(self, condition: str, command: str) -> None:

@@ -96,6 +96,14 @@ def test_faults_of_paused_and_dead_servers_are_repaired(site, commands):
     follow_why(site)
 
 
+def test_one_way_cut_is_not_blamed_on_a_disk(site):
+    run(site, "cluster node kill n3")
+    run(site, "cluster link n1 n2 -cut")
+    wait_until(lambda: "no leader in term" in site.raftsim("why").out)
+    assert "disk" not in site.raftsim("why").out
+    follow_why(site)
+
+
 def test_recording_of_faults_passes(tmp_path):
     site = LiveSite(tmp_path)
     try:

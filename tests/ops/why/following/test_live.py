@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 import shutil
+import socket
 from collections.abc import Iterator
 from contextlib import nullcontext
 from pathlib import Path
@@ -163,7 +164,39 @@ def test_only_copy_without_files_is_backed_up_before_it_stops(site: LiveSite) ->
     site.start()
     site.node("wipe", "n2", "n3")
     site.delete_data("n1")
+    steps = site.why()["Repair"]["Steps"]
+    [wipe] = [step for step in steps if step["Command"].endswith("wipe n1")]
+    assert "the backup succeeded" in wipe["Condition"]
     repair(site)
+
+
+def test_files_that_keep_servers_from_starting_are_moved_aside(site: LiveSite) -> None:
+    site.start()
+    site.raftsim("cluster stop")
+    n1, n2, n3 = site.cluster.nodes.values()
+    paths = [n1.directory / "agent.json", n2.raft_dir / "peers.json", n3.faults_path]
+    for path in paths:
+        path.write_text('{"disk": 5}')
+    site.node("start", "n1", "n2", "n3")
+    repair(site)
+    assert [Path(f"{path}.rejected").read_text() for path in paths] == ['{"disk": 5}'] * 3
+
+
+def test_taken_port_and_lost_data_are_reported_but_a_corrected_file_is_kept(site: LiveSite) -> None:
+    site.start()
+    site.raftsim("cluster stop")
+    n1, n2, _ = site.cluster.nodes.values()
+    config = n1.directory / "agent.json"
+    correct = config.read_text()
+    config.write_text("{oops")
+    with socket.create_server(("127.0.0.1", n2.plan.rpc_port)):
+        site.node("start", "n1", "n2")
+    config.write_text(correct)
+    site.node("wipe", "n3")
+    text = " ".join(site.raftsim("why").out.split())
+    assert f"Stop the program that's listening on {n2.plan.rpc_address}" in text
+    assert "n3 is down. - Its disk has no data." in text
+    assert ".rejected" not in text
 
 
 def test_corrupt_server_is_replaced(site: LiveSite) -> None:
