@@ -15,7 +15,7 @@ from weakref import WeakKeyDictionary
 
 from raftsim.virtual.cpython_internals import owns_rlock
 from raftsim.virtual.isolation import note_outside_thread
-from raftsim.virtual.threads import wait
+from raftsim.virtual.threads import can_wait, wait
 
 OUTSIDE_HOLDER_S: Final = 2.0  # real time to wait for a lock that a thread outside the simulation may be holding
 
@@ -57,7 +57,8 @@ class Locks:
         if not blocking:
             return False
         # If an outside thread holds, say, a log handler's lock, virtual time must stand still to keep runs repeatable.
-        if self._is_shared[lock]:
+        # A simulated process has no threads, so any holder is an outside thread, even if it came between two turns.
+        if self._is_shared[lock] or not can_wait():
             if real(lock, timeout=OUTSIDE_HOLDER_S if timeout < 0 else min(timeout, OUTSIDE_HOLDER_S)):
                 return True
             self._is_shared[lock] = False

@@ -247,12 +247,17 @@ def describe_stall(name: str, thread_id: int, seconds: float) -> str:
     )
 
 
+def can_wait() -> bool:
+    """Return whether this is a simulation thread. A simulated process has none, and only waits in its event loop."""
+    return hasattr(_here, "block")
+
+
 def wait(condition: Callable[[], bool], timeout: float | None = None) -> bool:
     """Block this simulation thread until `condition()` returns true or `timeout` expires.
 
     Returns whether the condition was met. The condition is evaluated often, so it must not have side effects.
     """
-    if not hasattr(_here, "block"):
+    if not can_wait():
         raise refusal("a blocking call", "a simulated process can only wait in its event loop")
     _here.block(Wait(condition, inf if timeout is None else _here.threads.now() + float(timeout)))
     return condition()
