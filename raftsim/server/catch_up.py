@@ -11,7 +11,8 @@ find an entry that's late enough:
   follower applies committed entries before they're durable on its own disk.
 - A leader reveals one. An entry that an earlier leader committed precedes every entry of the current leader's term. An
   entry that the current leader committed is covered by the commit index in its next Append. That leader
-  must not be older than one from before the restart, which `apply_limit` ensures.
+  must not be older than one from before the restart, which `apply_limit` ensures. The Append must also have been sent
+  after the restart, which only TCP ensures.
 """
 
 from __future__ import annotations

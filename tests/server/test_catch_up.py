@@ -118,6 +118,19 @@ def test_catch_up_includes_applied_but_unsynced_entries() -> None:
     assert outcome_of(station, SAVE) == BEHIND
 
 
+@pytest.mark.xfail(strict=True, reason="an Append doesn't show whether it was sent before the restart")
+def test_message_from_before_restart_does_not_hide_unsynced_entries() -> None:
+    station = follower_of_b()
+    delayed = Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0)
+    station.receive(delayed)
+    station.sync()
+    station.receive(Append(1, "b", "a", 5, 1, WRITES[4:], LAST, 0))
+    station.disk.unsynced.clear()
+    restart(station)
+    station.receive(delayed)
+    assert outcome_of(station, SAVE) == BEHIND
+
+
 def test_wiped_server_refuses_until_it_reaches_the_leaders_commit_index() -> None:
     station = Station("a", of("a", "b", "c"))
     station.receive(Append(1, "b", "a", 1, 0, WRITES[:2], LAST, 0))
