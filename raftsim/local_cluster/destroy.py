@@ -24,15 +24,17 @@ def destroy_cluster(directory: Path) -> Path | None:
     Raises ClusterError if a running demo or drill owns the cluster, or if a file can't be deleted.
     """
     require_unowned(directory)
-    data_dirs = _user_data_dirs(directory)
     _stop(servers_of(directory))
     try:
         if directory.is_symlink():  # Its target may hold unrelated files.
             target = directory.resolve()
             directory.unlink()
             return target
+        data_dirs = _user_data_dirs(directory)
         with suppress(FileNotFoundError):
-            _remove(directory, [path.resolve() for path in data_dirs])
+            # The user's other files in -data-dir stay too, unless it's the cluster's own directory.
+            roots = {path.parent.resolve() for path in data_dirs} - {directory.resolve()}
+            _remove(directory, [*roots, *(path.resolve() for path in data_dirs)])
     except OSError as error:
         raise ClusterError(f"can't delete {error.filename or directory}: {error.strerror}") from None
     _stop(servers_of(directory))  # A concurrent `cluster start` may have launched more.
@@ -70,19 +72,36 @@ def _stop(servers: list[ProcessId]) -> None:
 
 def _user_data_dirs(directory: Path) -> list[Path]:
     """Return each server's directory under -data-dir."""
-    with suppress(ClusterError, TypeError):
+    try:
         plan = load_plan(directory)
-        if plan.spec.data_dir:
-            return [Path(node.data_dir) for node in plan.nodes]
-    return []
+        return [Path(node.data_dir) for node in plan.nodes] if plan.spec.data_dir else []
+    except (ClusterError, TypeError):
+        return _find_user_data_dirs(directory)
+
+
+def _find_user_data_dirs(directory: Path) -> list[Path]:
+    """Search for servers' data anywhere but in DIRECTORY/NODE/data, which is where it goes without -data-dir."""
+    found = []
+    with suppress(FileNotFoundError):
+        for path in _directories(directory, []):
+            _make_accessible(path)
+            data_dir = path.parent
+            is_default = data_dir.name == "data" and data_dir.parent.parent == directory
+            if path.name == "server" and directory in data_dir.parents and not is_default:
+                found.append(data_dir)
+    return sorted(found)
+
+
+def _make_accessible(directory: Path) -> None:
+    if not os.access(directory, os.R_OK | os.W_OK | os.X_OK):
+        with suppress(OSError):
+            directory.chmod(0o700)
 
 
 def _remove(directory: Path, kept: list[Path]) -> None:
     """Remove a directory, except for any `kept` directories inside it."""
     for path in _directories(directory, kept):
-        if not os.access(path, os.R_OK | os.W_OK | os.X_OK):
-            with suppress(OSError):
-                path.chmod(0o700)
+        _make_accessible(path)
     if not any(path.is_relative_to(directory.resolve()) for path in kept):
         remove_directory(directory)
     elif directory.resolve() not in kept:

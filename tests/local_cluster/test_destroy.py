@@ -61,6 +61,33 @@ def test_data_directory_inside_the_cluster_directory_is_kept():
     shutil.rmtree(directory)
 
 
+@pytest.mark.parametrize("is_plan_corrupt", [False, True])
+@pytest.mark.parametrize("place", ["mine", "data", "n1/data", "deep/inside", "."])
+def test_data_directory_inside_is_kept_whole_and_survives_a_second_destroy(place, is_plan_corrupt):
+    data = cluster_dir("default") / place
+    directory = create(data_dir=str(data)).directory
+    (data / "n1" / "server").mkdir(parents=True)
+    kept = [data / "n1" / "server" / "node-id", *([data / "notes.txt"] if data != directory else [])]
+    for path in kept:
+        path.touch()
+    if is_plan_corrupt:
+        (directory / "cluster.json").write_text("{")
+        (directory / "n1" / "agent.json").write_text("{")
+    for _ in range(2):
+        assert f"kept the data in {data})" in destroy()
+        assert all(path.exists() for path in kept)
+        assert not (directory / "cluster.json").exists()
+    shutil.rmtree(directory)
+
+
+def test_default_data_directory_is_deleted_without_a_plan():
+    directory = create().directory
+    (directory / "n1" / "data" / "server" / "raft").mkdir(parents=True)
+    (directory / "cluster.json").write_text("{")
+    destroy()
+    assert not directory.exists()
+
+
 def test_other_processes_are_not_signaled():
     directory = create().directory
     with subprocess.Popen([sys.executable, "-I", "-S", "-c", "input()"], stdin=subprocess.PIPE) as other:
