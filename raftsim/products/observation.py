@@ -200,6 +200,15 @@ class LogSummary:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class PendingPeers:
+    """A peers.json file, which forces a recovery at the server's next start."""
+
+    path: str
+    addresses: tuple[str, ...] = ()  # empty if the file is invalid
+    history_id: str = ""  # the history on the server's disk, if it's known
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class LocalProcess:
     """A server of a local cluster, whose process raftsim can inspect."""
 
@@ -219,6 +228,7 @@ class LocalProcess:
     is_corrupt: bool = False
     rejected_file: str = ""  # a file without data that keeps it from starting
     taken_address: str = ""  # an address that it couldn't listen on
+    pending_peers: PendingPeers | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

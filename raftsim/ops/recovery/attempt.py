@@ -173,8 +173,8 @@ class Recovery:
         for name, node in self._nodes.items():
             if peers_path(node).exists():
                 raise ClusterError(
-                    f"{peers_path(node)} would force a recovery as soon as {name} starts. Delete the file, or restart "
-                    f"{name} to apply it. Then try again"
+                    f"{peers_path(node)} would force a recovery as soon as {name} starts. Delete the file, and try "
+                    "again. To recover by hand instead, see 'raftsim guide lost-quorum'"
                 )
 
     def _undo_faults(self, plan: RecoveryPlan) -> Iterator[Step]:

@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from raftsim.agent.peers_json import PEERS_JSON
+from raftsim.agent import ConfigError
+from raftsim.agent.peers_json import PEERS_JSON, read_peers
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.log_corruption import corrupt_offsets
 from raftsim.local_cluster.recovery_journal import is_unfinished
 from raftsim.local_cluster.start_obstacles import rejected_file, taken_address
 from raftsim.local_cluster.stored_logs import StoredLog, read_stored_log
-from raftsim.products.observation import LocalProcess, LogSummary, Member, Origin
+from raftsim.products.observation import LocalProcess, LogSummary, Member, Origin, PendingPeers
 from raftsim.server.raft_status import quorums, removals
 from raftsim.server.storage.errors import DataLost, StorageError
+from raftsim.server.storage.file_system import OS_FILES
 
 
 def with_disks(processes: Sequence[LocalProcess], directory: Path) -> tuple[LocalProcess, ...]:
@@ -33,19 +37,32 @@ def with_disks(processes: Sequence[LocalProcess], directory: Path) -> tuple[Loca
 
 def _with_disk(process: LocalProcess, cluster: LocalCluster) -> LocalProcess:
     node = cluster.nodes[process.name]
+    process = replace(process, pending_peers=_pending_peers(node))
     if process.running and not process.paused:
         return process
     if process.stop_reason:
         process = replace(process, rejected_file=str(rejected_file(node) or ""), taken_address=taken_address(node))
     if process.lacks_files or corrupt_offsets(node):  # Resuming it or clearing the fault may bring its data back.
         return process
+    if process.pending_peers:  # Its next start may replace the configuration.
+        return process
     try:
-        if (node.raft_dir / PEERS_JSON).exists():  # Its next start replaces the configuration.
-            return process
         log = read_stored_log(process.name, node.raft_dir.parent)
     except (StorageError, OSError) as error:
         return with_log(process, error, cluster.plan.cluster_id)
     return with_log(process, log, cluster.plan.cluster_id)
+
+
+def _pending_peers(node: ClusterNode) -> PendingPeers | None:
+    path = node.raft_dir / PEERS_JSON
+    if not os.path.exists(path):
+        return None
+    try:
+        addresses = tuple(peer.address for peer in read_peers(path, OS_FILES) or ())
+        log = read_stored_log(node.plan.name, node.raft_dir.parent)
+    except (ConfigError, StorageError, OSError):
+        return PendingPeers(path=str(path))
+    return PendingPeers(path=str(path), addresses=addresses, history_id=log.history.id if log else "")
 
 
 def with_log(process: LocalProcess, log: StoredLog | Exception | None, cluster_id: str) -> LocalProcess:

@@ -9,7 +9,7 @@ from raftsim.local_cluster.electability import Elector, electable
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.repair.inventory import Replica
 from raftsim.ops.why.status_rules import leader_status
-from raftsim.products.observation import LogSummary, Member, Origin
+from raftsim.products.observation import LogSummary, Member, Origin, PendingPeers
 from raftsim.products.raftsim.log_summary import summarize_status
 from raftsim.server.membership_planner import REQUESTED
 
@@ -54,6 +54,11 @@ class History:
     def origin(self) -> Origin | None:
         origins = (holder.log.origin for holder in self.holders if holder.log and holder.log.origin)
         return min(origins, key=lambda origin: origin.term, default=None)
+
+    def awaits(self, peers: PendingPeers) -> bool:
+        """Return whether the file repeats the recovery that started this history, on a server that it left behind."""
+        is_left_behind = self.origin is not None and self.origin.history_id == peers.history_id
+        return is_left_behind and set(peers.addresses) == {member.address for member in self.log.members}
 
     def extends(self, other: History) -> bool:
         """Return whether this history seems to have all of the other's writes, and more.

@@ -37,6 +37,11 @@ def bring_back(replica: Replica, condition: str = "") -> Iterator[Step]:
     yield _node_step(description, "restart", replica, condition)
 
 
+def withdraw_peers(replica: Replica, path: str) -> Step:
+    description = f"Move aside {replica.name}'s peers.json, which would force a recovery when {replica.name} starts"
+    return _step(description, [replica], shlex.join(["mv", path, f"{path}.unused"]))
+
+
 def restore_links(replicas: Sequence[Replica]) -> Step:
     process = next((replica.process for replica in replicas if replica.process), None)
     if process:

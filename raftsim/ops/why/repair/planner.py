@@ -48,12 +48,22 @@ def plan_repair(cases: Sequence[Case], findings: Sequence[Finding], survey: Surv
         repair = _Planner(replicas, histories, findings, cases[0]).plan()
     else:
         repair = _plan_without_data(replicas, findings)
+    withdrawals = list(_withdraw_peers_files(replicas, histories))
     if clearing:  # Any other problem shows in the next diagnosis.
-        return replace(repair, steps=(*clearing, *repair.steps))
+        return replace(repair, steps=(*withdrawals, *clearing, *repair.steps))
     # The remaining problems may be effects of the others, so their rules' steps could contradict the plan.
     remaining = [finding for finding in findings if not repair.steps or _is_independent(finding, repair, histories)]
     checks = [step for finding in remaining for step in finding.steps if not step.destructive]
-    return replace(repair, steps=tuple(dict.fromkeys([*repair.steps, *checks])) or (_CHECK_AGAIN,))
+    return replace(repair, steps=tuple(dict.fromkeys([*withdrawals, *repair.steps, *checks])) or (_CHECK_AGAIN,))
+
+
+def _withdraw_peers_files(replicas: Sequence[Replica], histories: Sequence[History]) -> Iterator[Step]:
+    """A server that starts with a peers.json forks the cluster, unless it's completing the kept history's recovery."""
+    for replica in replicas:
+        if (process := replica.process) and (peers := process.pending_peers):
+            is_awaited = bool(histories) and histories[0].awaits(peers)
+            if not is_awaited and peers.path != process.rejected_file:
+                yield host_steps.withdraw_peers(replica, peers.path)
 
 
 def _after_clearing(replicas: Sequence[Replica], case: Case) -> list[Replica]:

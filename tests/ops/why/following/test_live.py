@@ -12,6 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.agent.peers_json import format_peers_json
+from raftsim.ops.recovery.steps import sole_peer
+from raftsim.raft.config import Server
 from tests.cli.terminal import run_on_terminal
 from tests.ops.why.following.frozen_storm import short_plan
 from tests.ops.why.following.live_site import LiveSite, break_local_cluster
@@ -180,6 +183,28 @@ def test_files_that_keep_servers_from_starting_are_moved_aside(site: LiveSite) -
     site.node("start", "n1", "n2", "n3")
     repair(site)
     assert [Path(f"{path}.rejected").read_text() for path in paths] == ['{"disk": 5}'] * 3
+
+
+def test_leftover_peers_file_is_moved_aside_before_its_server_starts(site: LiveSite) -> None:
+    site.start()
+    site.node("stop", "n3")
+    n3 = site.cluster.nodes["n3"]
+    path = n3.raft_dir / "peers.json"
+    path.write_text(sole_peer(site.cluster, "n3"))
+    assert commands(site) == [f"mv {path} {path}.unused", "raftsim cluster node restart n3"]
+    assert str(path) in site.raftsim("cluster recover -yes").err
+    repair(site)
+
+
+def test_peers_file_that_completes_a_recovery_is_kept(site: LiveSite) -> None:
+    site.start()
+    site.raftsim("cluster stop")
+    n1, n2, _ = site.cluster.nodes.values()
+    members = [(Server(node.plan.id, node.plan.rpc_address), True) for node in (n1, n2)]
+    for node in (n1, n2):
+        (node.raft_dir / "peers.json").write_text(format_peers_json(members, site.cluster.plan.spec.raft_protocol))
+    site.node("start", "n1")
+    assert commands(site)[0] == "raftsim cluster node restart n2"
 
 
 def test_taken_port_and_lost_data_are_reported_but_a_corrected_file_is_kept(site: LiveSite) -> None:
