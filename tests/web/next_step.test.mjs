@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextStep } from "../../raftsim/web/static/actions/next_step.js";
 import { withFault } from "../../raftsim/web/static/cluster/active_faults.js";
+import { applyEvent } from "../../raftsim/web/static/cluster/apply_event.js";
 import { initialState } from "../../raftsim/web/static/cluster/cluster_state.js";
 import { Names } from "../../raftsim/web/static/trace/names.js";
 
@@ -67,6 +68,19 @@ test("no kill or removal is suggested during a joint configuration, or while mes
   assert.equal(highlighted(cluster(["up", "up", "down"], joint)), "Restart n3");
   assert.equal(highlighted(cluster(["up", "up", "up"], joint)), "");
   assert.equal(highlighted(cluster(["up", "up", "up"]), null, true), "");
+});
+
+test("no kill is suggested until a wiped voter has its vote back", () => {
+  const afterReply = (listed, config = {}) => {
+    const servers = ["n1", "n2", "n3"].map((id) => ({ id, incarnation: id === "n3" ? listed : 1 }));
+    const run = cluster(["up", "up", "up"], { servers, ...config });
+    const fields = { type: "AppendReply", src: "n3", dst: "n1", incarnation: 2 };
+    applyEvent(run.present, { kind: "send", node: "n3", time: 1, seq: 1, fields });
+    return highlighted(run);
+  };
+  assert.equal(afterReply(1), "");
+  assert.equal(afterReply(1, { voters: ["n1", "n2"], learners: ["n3"], returning: ["n3"] }), "");
+  assert.equal(afterReply(2), "Kill the leader");
 });
 
 test("a server that halted needs more than a restart", () => {

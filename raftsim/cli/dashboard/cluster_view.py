@@ -35,7 +35,7 @@ class ServerView:
     progress: Progress | None
     membership: Membership
     is_isolated: bool
-    is_with_leader: bool  # whether it's the leader, or follows the leader over working links
+    is_with_leader: bool  # whether it's the leader, or follows the leader over working links and isn't wiped
 
     @property
     def name(self) -> str:
@@ -179,4 +179,8 @@ def _with_leader(
     cuts = [link for group in link_faults if group.kind != "degraded" for link in group.links]
     disconnected = {name for link in cuts if leader.name in link for name in link}
     followers = {status.name for status in statuses if status.raft and status.raft["leader"] == leader_id}
-    return (followers - disconnected) | {leader.name}
+    # A wiped server is listed as a voter until the leader demotes it, but it has no vote.
+    progress = leader.raft.get("followers", []) if leader.raft else []
+    wiped_ids = {follower["id"] for follower in progress if follower.get("lost_data")}
+    wiped = {status.name for status in statuses if status.raft and status.raft.get("id") in wiped_ids}
+    return (followers - disconnected - wiped) | {leader.name}

@@ -50,6 +50,8 @@ def test_status_line(view: ClusterView, expected: str) -> None:
         (view_of("dead leader follower", removed="n1"), "wkd", "press [r]"),
         (view_of("follower leader follower", removed="n1"), "wkdr", "Press [a]"),
         (view_of(HEALTHY), "k", "Press [i]"),
+        (view_of(HEALTHY, wiped="n3"), "w", "One more failure would stop all writes"),
+        (view_of(HEALTHY, wiped="n3", cursor="n2"), "w", "The quorum needs n2"),
         (view_of(HEALTHY, isolated="n2"), "ki", "[h] to heal"),
         (view_of("dead dead follower"), "k", "Press [r] to bring n1 back"),
         (view_of("leader paused follower"), "", "Press [r] to resume n2"),

@@ -27,6 +27,7 @@ def view_of(
     *,
     isolated: str = "",
     removed: str = "",
+    wiped: str = "",
     cursor: str = "",
     other_faults: Sequence[InjectedFault] = (),
     previous: Any = None,
@@ -40,6 +41,8 @@ def view_of(
         role, term, commit = ("leader", 1, 4) if word == "stale" else (word, 2, 7)
         raft: Any = {"role": role, "term": term, "commit_index": commit, "last_log_index": commit + 1}
         raft["leader"] = {"stale": plan.id, "pre-candidate": None}.get(word, leader_id)
+        raft["id"] = plan.id
+        raft["followers"] = [{"id": one.id, "lost_data": one.name == wiped} for one in plans if word == "leader"]
         process = word if word in (DEAD, PAUSED) else RUNNING
         is_silent = process != RUNNING or word == "unreachable"
         statuses.append(NodeStatus(plan.name, 1, process, "", "", None if is_silent else raft))

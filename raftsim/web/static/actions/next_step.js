@@ -32,11 +32,25 @@ export function nextStep(run, chosen, holdsMessages) {
   if (holdsMessages) return { advice: "Some messages are being held.", actions: [] };
   const isSettled = !config.outgoing.length && members.every((name) => present.servers.get(name)?.config);
   if (!isSettled) return { advice: "The membership is changing.", actions: [] };
+  const wiped = members.find((name) => awaitsVote(run, config, name));
+  if (wiped) return { advice: `${wiped} lost its data, and can't vote until it has caught up.`, actions: [] };
   if (tolerance > 0) return { advice: "All members are up. Try a failover.", actions: [KILL_LEADER] };
   const advice = "It takes three voters to survive a failure.";
   const [learner] = config.learners.map((/** @type {string} */ id) => names.of(id));
   if (learner) return { advice, actions: [{ label: `Promote ${learner}`, step: { promote: learner } }] };
   return { advice, actions: [{ label: "Add a voter", step: { join: 1 } }] };
+}
+
+/**
+ * Return whether a wiped voter has yet to get its vote back. The configuration lists its old disk until it's demoted.
+ * @param {Parameters<typeof nextStep>[0]} run @param {any} config @param {string} name
+ */
+function awaitsVote({ present, names }, config, name) {
+  const id = names.ids.get(name);
+  if (!config.voters.includes(id)) return Boolean(config.returning?.includes(id));
+  const own = present.servers.get(name)?.incarnation ?? null;
+  const listed = config.servers?.find((/** @type {any} */ member) => member.id === id)?.incarnation ?? own;
+  return own !== null && own !== listed;
 }
 
 /** @param {string} name @returns {ServerAction} */

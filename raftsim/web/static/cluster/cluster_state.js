@@ -27,6 +27,7 @@ import { EMPTY } from "./log.js";
  * - `log` is the in-memory log, and `disk` is the durable log.
  * - `heard` is when the server last reset its election timer.
  * - `cut` is the log as it was before the last truncation.
+ * - `incarnation` identifies the disk that it last replied with, or is null if it hasn't replied since it started.
  * - `incoming` is how much of a snapshot has been received.
  * - `votes` lists the servers that voted for it, and `match` holds each peer's match index. Both are reset when its
  *   role changes.
@@ -35,7 +36,7 @@ import { EMPTY } from "./log.js";
  *   leader: string | null, configIndex: number, config: any, log: Log, disk: Log, pending: readonly Pending[],
  *   commit: number, applied: number, snapshot: number, heard: number, cut: {time: number, log: Log} | null,
  *   votes: readonly string[], match: Readonly<Record<string, number>>, lease: Lease | null,
- *   incoming: {index: number, bytes: number} | null, seen: "" | "down" | "up",
+ *   incoming: {index: number, bytes: number} | null, seen: "" | "down" | "up", incarnation: number | null,
  * }} Server
  */
 /** @typedef {{seq: number, time: number, src: string, dst: string, message: any, copies: number}} InFlight */
@@ -74,6 +75,7 @@ export const newServer = () => ({
   lease: null,
   incoming: null,
   seen: "",
+  incarnation: null,
 });
 
 /** @param {Iterable<string>} names @param {number} lease_s @returns {State} */
