@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace
 from itertools import permutations
@@ -11,9 +11,10 @@ from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, PAUSED
 from raftsim.base.errors import Refused
-from raftsim.faults.kinds.links import Isolate, LinkFault
+from raftsim.faults.fault import AnyFault
+from raftsim.faults.kinds.links import ChangeLinks, Isolate, LinkFault
 from raftsim.faults.kinds.processes import Crash, Pause
-from raftsim.faults.table import out_of_service
+from raftsim.faults.table import Repair, out_of_service
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import link_faults
@@ -22,7 +23,9 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.link_fault_groups import CUT, LinkFaults
 from raftsim.scenario.interactive.recorded_steps import cluster_section
 from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps
+from raftsim.scenario.language.read_network import LINK
 from raftsim.scenario.language.read_scenario import scenario_from_head
+from raftsim.scenario.language.write_faults import fault_steps
 from raftsim.scenario.language.yaml_output import Document, Step
 from raftsim.scenario.live.attached_faults import AttachedFaults
 from raftsim.scenario.live.live_target import LiveTarget
@@ -106,15 +109,37 @@ class LiveInteractiveSteps:
         table.adopt(Isolate, current.isolated)
         if "heal" in step:
             self._cluster.heal()
+        applied: list[AnyFault | Repair] = []
+        table.observer = applied.append
         try:
             reply = self._steps.do(step)
         finally:
+            table.observer = None
             self._last_names = self._target.names
             self._last_faults = observe_faults(self._cluster, link_faults(self._cluster))
         isolated = out_of_service(table.of(Isolate))
-        for name in sorted(isolated - current.isolated):  # the cluster logs all other actions itself
+        for name in sorted(isolated - current.isolated):  # the cluster logs the actions on processes itself
             action_log.note(self._cluster.directory, action_log.Action(time.time(), Isolate.name, name))
+        for recorded in self._steps.last_recorded:
+            for server, logged in _fault_steps(recorded, applied, self._last_names):
+                action_log.note(
+                    self._cluster.directory, action_log.Action(time.time(), action_log.STEP, server, logged)
+                )
         return reply
+
+
+def _fault_steps(step: Step, applied: Sequence[AnyFault | Repair], names: Sequence[str]) -> Iterator[tuple[str, Step]]:
+    """Yield a link, disk, or clock step with server names instead of selectors. A link step's server is ""."""
+    for verb in step.keys() & {"disk", "clock"}:
+        for server in dict.fromkeys(change.location for change in applied):
+            yield server, {verb: {**step[verb], "node": server}}
+    if step.keys() & {"link", "partition"}:
+        for fault in applied:
+            if isinstance(fault, ChangeLinks):
+                values = {key: value for key, value in step["link"].items() if key in LINK}
+                yield from (("", {"link": {"from": src, "to": dst, **values}}) for src, dst in sorted(fault.targets))
+            elif not isinstance(fault, Repair):
+                yield from (("", logged) for logged in fault_steps(fault, names))
 
 
 def observe_faults(cluster: LocalCluster, links: LinkFaults) -> ObservedFaults:

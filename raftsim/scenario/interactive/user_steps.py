@@ -99,6 +99,7 @@ class InteractiveSteps:
         self._has_modify_indexes = not on and target.samples is None
         self._script = RecordedSteps([ONE_LEADER])
         self._hold_arguments: dict[str, Step] = {}  # for each hold that the user started, by name
+        self.last_recorded: list[Step] = []  # the steps that reproduce the last successful one
 
     @property
     def script(self) -> str:
@@ -151,6 +152,7 @@ class InteractiveSteps:
             raise Refused(end.problem) from None
         except TargetError as error:
             raise Refused(str(error)) from None
+        self.last_recorded = recorded_steps
         self._script.add(recorded_steps, now, leader, leadership, self._now())
         # A session has no end, and other programs can write to its cluster, so check each read's version immediately.
         may_read = self._has_modify_indexes and ("get" in step or "operator" in step)

@@ -8,7 +8,9 @@ from raftsim.faults.partition_shapes import links_around
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import link_faults
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.state_dir import cluster_dir
 from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
+from tests.cli.terminal import run
 
 
 def test_server_that_another_command_healed_is_not_isolated_again(tmp_path):
@@ -23,3 +25,31 @@ def test_server_that_another_command_healed_is_not_isolated_again(tmp_path):
             assert set(link_faults(cluster)) == links_around(["n2"], cluster.nodes)
     finally:
         cluster.destroy()
+
+
+def test_record_captures_link_disk_and_clock_faults(tmp_path):
+    path = tmp_path / "faults.yaml"
+    cluster = LocalCluster.create(cluster_dir("default"), ClusterSpec(faults=True, http_port=0, rpc_port=0), tied=True)
+    try:
+        cluster.start()
+        leader = cluster.await_leader(30).name
+        with closing(LiveInteractiveSteps(cluster)) as steps:
+            for step in (
+                {"clock": {"node": "leader", "rate": 2}},
+                {"clock": {"node": leader, "rate": 1}},
+                {"link": {"from": ["n1"], "to": ["n2", "n3"], "delay": "20ms"}},
+                {"link": {"from": "n2", "to": "n3", "cut": True}},
+                {"partition": [["n1"], ["n2", "n3"]]},
+                {"disk": {"node": "n3", "stall": "forever"}},
+                {"disk": {"node": "n3", "repair": True}},
+                {"heal": "all"},
+            ):
+                steps.do(step).result()
+        assert run("record", f"-o={path}").code == 0
+    finally:
+        cluster.destroy()
+    text = path.read_text()
+    for part in (f"node: {leader}, rate: 2", "[n3], delay: 20ms", "cut: true", "partition", "stall", "repair"):
+        assert part in text
+    ended = run("run", "-seed=1", str(path))
+    assert ended.code == 0, ended.out + ended.err
