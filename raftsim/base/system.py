@@ -42,6 +42,7 @@ else:
     from select import poll
     from signal import (
         ITIMER_REAL,
+        ITIMER_VIRTUAL,
         SIGALRM,
         SIGCONT,
         SIGHUP,
@@ -51,6 +52,7 @@ else:
         SIGSTOP,
         SIGTERM,
         SIGUSR1,
+        SIGVTALRM,
         setitimer,
     )
     from socket import AF_UNIX

@@ -15,6 +15,7 @@ from typing import Any, Final, get_origin
 
 import msgspec
 
+from raftsim.base import system
 from raftsim.machine.user_errors import USER_ERRORS, is_users_module
 from raftsim.replicated.choices import choices_of
 from raftsim.replicated.hints import builtin_equivalent
@@ -61,13 +62,13 @@ def cpu_limit(has_extremes: Callable[[], bool]) -> Iterator[None]:
         if call is not None and ticks >= _TICKS and has_extremes():
             raise NeverFinishes(f"{call.f_code.co_name} was still running after {_CPU_LIMIT_S:g} s of CPU time")
 
-    previous = signal.signal(signal.SIGVTALRM, interrupt)
-    signal.setitimer(signal.ITIMER_VIRTUAL, _CPU_LIMIT_S / _TICKS, _CPU_LIMIT_S / _TICKS)
+    previous = signal.signal(system.SIGVTALRM, interrupt)
+    system.setitimer(system.ITIMER_VIRTUAL, _CPU_LIMIT_S / _TICKS, _CPU_LIMIT_S / _TICKS)
     try:
         yield
     finally:
-        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
-        signal.signal(signal.SIGVTALRM, signal.SIG_DFL if previous is None else previous)
+        system.setitimer(system.ITIMER_VIRTUAL, 0)
+        signal.signal(system.SIGVTALRM, signal.SIG_DFL if previous is None else previous)
 
 
 def _users_call(block: FrameType, innermost: FrameType | None) -> FrameType | None:
