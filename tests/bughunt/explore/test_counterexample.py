@@ -1,7 +1,6 @@
 """The scenario for the path to a violation fails with the injected bug and passes without it."""
 
 from collections.abc import Callable
-from functools import partial
 from typing import Any
 
 import pytest
@@ -13,7 +12,6 @@ from raftsim.bughunt.explore.dead_ends import DeadEndExplorer
 from raftsim.bughunt.explore.invariants import Violation
 from raftsim.bughunt.explore.server_transitions import TIMEOUT
 from raftsim.bughunt.explore.state_search import Explorer
-from raftsim.check.all_checkers import Checkers
 from raftsim.check.commitment import CommitQuorum, Durability
 from raftsim.check.elections import ElectionSafety, LeaderCompleteness
 from raftsim.raft.messages import Vote
@@ -69,7 +67,7 @@ def test_counterexample_fails_only_with_the_bug(
         text = counterexample_for(bounds)
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {FIRST[inject]}")
-        patch.setattr("raftsim.sim.world.Checkers", partial(Checkers, invariants=(CHECKERS[invariant], Durability)))
+        patch.setattr("raftsim.sim.world.INVARIANTS", (CHECKERS[invariant], Durability))
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {CHECKERS[invariant].name}")
     for seed in range(3):
