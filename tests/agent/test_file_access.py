@@ -15,9 +15,10 @@ PACKAGE = Path(raftsim.__file__).parent
 # Each exception is a module, what it uses, and the reason.
 ALLOWED = {
     "agent/address_templates.py": ({"exists", "read_text"}, "reads the host's network interfaces from /proc"),
-    "agent/import_state_machine.py": ({"isfile", "read_bytes", "spec_from_file_location"}, "imports Python code"),
+    "agent/import_state_machine.py": ({"spec_from_file_location"}, "imports Python code"),
     "agent/main.py": ({"tempfile"}, "creates the temporary data directory for -dev"),
     "agent/output_files.py": ({"exists", "mkdir", "open", "os.replace"}, "writes the log file, which is only output"),
+    "agent/pickled_factory.py": ({"isfile", "read_bytes"}, "finds the Python files that a replay must import"),
 }
 STORAGE = ("data_dir.py", "identity.py", "inspection.py", "quorum_recovery.py")
 

@@ -64,7 +64,7 @@ def test_swarm_failure_becomes_a_scenario(mutant, failed_check, tmp_path, capsys
 @pytest.mark.integration
 def test_interrupted_shrink_still_writes_a_scenario(tmp_path, monkeypatch):
     monkeypatch.setattr(PlanShrinker, "_shorten_gaps", Mock(side_effect=KeyboardInterrupt))
-    assert shrink_first_failure("count-own-unsynced", tmp_path / "small.yaml") == 130
+    assert shrink_first_failure("learners-count", tmp_path / "small.yaml", "commit quorum") == 130
     assert main(["show", str(tmp_path / "small.yaml")]) == 0
 
 

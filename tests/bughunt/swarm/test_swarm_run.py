@@ -70,6 +70,8 @@ def test_client_history_reveals_duplicate_commands(monkeypatch: pytest.MonkeyPat
         return {"outcome": "ok", "value": machine._machine.apply(index, command)}
 
     monkeypatch.setattr(Sessions, "_apply_once", forgetful)
+    assert first_violated().failed_check == "applied at most once"
+    monkeypatch.setattr("raftsim.storm.promises.client_rules.ClientRules._broken", lambda *_: None)
     assert first_violated().failed_check in {
         "no phantoms",
         "exactly once",
