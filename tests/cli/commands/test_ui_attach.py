@@ -100,7 +100,8 @@ def test_dashboard_attaches_to_a_demo(home: Path) -> None:
 def test_status_page_links_to_a_web_ui_that_is_still_attached() -> None:
     with started("-nodes=1"):
         assert "raftsim ui -attach -name=kept" in status_page()
-        with running(*ATTACH, "-plain", real=True) as first:
+        # Under nohup, the command would inherit an ignored SIGHUP.
+        with running(*ATTACH, "-plain", preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL)) as first:
             url = re.search(r"http://[^#]+", first.wait_for("Web UI"))[0]
             with running(*ATTACH, real=True) as second:
                 second.wait_for("Ctrl-C to detach")
