@@ -131,6 +131,7 @@ def test_every_scalar_type_is_compared():
 
 
 @pytest.mark.parametrize("hint", HINTS, ids=str)
+@pytest.mark.hypothesis
 def test_generated_values_cover_what_the_server_accepts(hint, monkeypatch):
     monkeypatch.setattr(examples, "_CALLS_PER_EXTREME", 2)
     monkeypatch.setattr(examples, "_EXTREMES_PER_LARGE_COLLECTION", 32)

@@ -41,8 +41,8 @@ def short_search(tmp_path, monkeypatch):
     monkeypatch.setattr(search, "_MIN_CALLS", 0)
 
 
-def run(test, **changes):
-    options = {"max_examples": 3, "stateful_step_count": 4, "derandomize": True, "database": None} | changes
+def run(test, examples=3, **changes):
+    options = {"max_examples": examples, "stateful_step_count": 4, "derandomize": True, "database": None} | changes
     case = test.TestCase()
     case.settings = settings(case.settings, phases=[Phase.generate], **options)
     with collecting() as totals:
@@ -52,7 +52,7 @@ def run(test, **changes):
 
 def test_a_failure_can_be_pasted():
     with pytest.raises(InvariantBroken, match="balanced failed") as raised:
-        run(Refunding, max_examples=20, stateful_step_count=1)
+        run(Refunding, examples=20, stateful_step_count=1)
     lines = "\n".join(raised.value.__notes__).splitlines()
     names = {"refundstwice": shops.RefundsTwice(), "Refunding": Refunding}
     calls = [line.strip() for line in lines if line.startswith("    refundstwice.")]
@@ -67,7 +67,7 @@ def test_the_saved_scenario_has_the_first_calls(tmp_path, capsys):
         machine = shops.RejectsLate
 
     with pytest.raises(InvariantBroken):
-        run(Late, max_examples=20)
+        run(Late, examples=20)
     assert main(["run", str(tmp_path / "Late.yaml")]) == 1
     assert "changed the state before it raised" in capsys.readouterr().out
 
@@ -79,7 +79,7 @@ def test_examples_start_from_deep_states():
         def check_final_state(self):
             starts.append(len(self.cluster._context.target.reference.users_object().orders))
 
-    summary = run(Deep, max_examples=8, stateful_step_count=1)
+    summary = run(Deep, examples=8, stateful_step_count=1)
     assert re.search(r"without a cluster: [\d,]+ calls; order: \d+ ok, \d+ rejected", summary)
     assert max(starts) > 1
 
@@ -94,7 +94,7 @@ def test_own_code_keeps_the_initial_state(decorator):
         def check_final_state(self):
             assert not self.cluster._recorder.evidence.outcomes().get("built-in rules")
 
-    assert "without a cluster" in run(Own, max_examples=5, stateful_step_count=12)
+    assert "without a cluster" in run(Own, examples=5, stateful_step_count=12)
 
 
 @dataclass

@@ -14,6 +14,9 @@ from raftsim.testing.evidence_totals import collecting
 from tests.replicated import quotas
 from tests.replicated.quotas import Extended, Quotas
 
+# These tests check what a short run reaches, so they need the same examples at every depth.
+REPEATABLE = {"phases": [Phase.generate], "derandomize": True, "database": None}
+
 
 @pytest.fixture(autouse=True)
 def save_failures_in_tmp_path(tmp_path, monkeypatch):
@@ -28,9 +31,7 @@ def run(current, examples=4, **attributes):
         test.TestCase.settings,
         max_examples=examples,
         stateful_step_count=10,
-        phases=[Phase.generate],
-        derandomize=True,
-        database=None,
+        **REPEATABLE,
     )
     with collecting() as totals:
         test.TestCase().runTest()
