@@ -21,7 +21,9 @@ def test_examples_do_not_hardcode_version() -> None:
     assert [line for line in lines if SHOWN.search(line)] == []
 
 
-def test_changelog_starts_with_this_version() -> None:
+def test_changelog_starts_with_this_version_and_dates_each_release() -> None:
     release, _, development = __version__.partition(".dev")
     titles = re.findall(r"^## (.+)", (REPOSITORY / "CHANGELOG.md").read_text(), re.MULTILINE)
-    assert titles[0] == (f"{release} (unreleased)" if development else release)
+    assert titles[0].startswith(f"{release} (")
+    undated = [title for title in titles if not re.fullmatch(r"[\d.]+ \(\d{4}-\d\d-\d\d\)", title)]
+    assert undated == ([f"{release} (unreleased)"] if development else [])
