@@ -79,6 +79,7 @@ OTHERS = {
     "single-voter-without-patience": "leases",
     "newest-is-enough": "all servers have one version",
     "stale-write-completion": "a write ends before the next input",
+    "rollback-overwrites-change": "a rollback, which needs membership changes",
 }
 
 

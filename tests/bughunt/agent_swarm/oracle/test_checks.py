@@ -59,7 +59,7 @@ def run_client(cluster):
 
 @pytest.mark.parametrize(("method", "target"), [("read", KEY), ("read_list", Listing("*", ""))])
 def test_a_read_from_a_lagging_follower(inject, method, target):
-    inject(variables, "blocking_query", lambda _, query, _params: Query(query, stale=True))
+    inject(variables, "blocking_query", lambda _, query, *_rest: Query(query, stale=True))
     with running(3) as cluster:
         _, follower = isolate_follower(cluster)
         cluster.put()
@@ -244,7 +244,7 @@ def in_one_slice(result):
             "skipped",
         ),
         ("stream", event_stream, "_line", lambda line, batch, locks: line(batch, locks=locks) * 2, "after index"),
-        ("blocking", variables, "blocking_query", lambda _, query, _params: Query(query), "before its wait expired"),
+        ("blocking", variables, "blocking_query", lambda _, query, *_rest: Query(query), "before its wait expired"),
     ],
 )
 def test_a_wrong_watch(inject, kind, owner, name, bug, text):
