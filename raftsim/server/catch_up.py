@@ -9,10 +9,9 @@ find an entry that's late enough:
 
 - A clean shutdown stores one. After a crash, nothing on the disk will do, not even the end of the log, because a
   follower applies committed entries before they're durable on its own disk.
-- A leader reveals one. An entry that an earlier leader committed precedes every entry of the current leader's term. An
-  entry that the current leader committed is covered by the commit index in its next Append. That leader
-  must not be older than one from before the restart, which `apply_limit` ensures. The Append must also have been sent
-  after the restart, which only TCP ensures.
+- A leader reveals one. `apply_limit` ensures that no leader after the stored term had this server apply anything that
+  a crash could lose. So for a later leader, any entry of its term will do. The stored term's leader is asked for a read
+  index instead, because the commit index in its Append may have been delayed from before the restart.
 """
 
 from __future__ import annotations
@@ -20,33 +19,50 @@ from __future__ import annotations
 from raftsim.raft.log import EntryId
 from raftsim.raft.messages import Append
 from raftsim.raft.raft import Raft
+from raftsim.server.ports import Network
+from raftsim.server.requests import OK, ReadIndex, Relay, RelayReply
 
 
 class CatchUp:
     """Compares the applied index with `stored_commit` (see `Restored.commit`), or with the first leader's progress.
 
-    Create it before the server handles any input.
+    Create it before the server handles any input. `relay_id` must differ from the ID of every other relay that this
+    server sends, or sent before it started.
     """
 
-    def __init__(self, raft: Raft, stored_commit: int | None) -> None:
+    def __init__(self, raft: Raft, stored_commit: int | None, network: Network, relay_id: int) -> None:
         self._raft = raft
+        self._network = network
+        self.relay_id = relay_id
+        self._ask_at = float("-inf")  # when to repeat the request for a read index, in case it was lost
         self._stored_commit = stored_commit or 0
-        self._stored_end = (raft.log.last_term, raft.log.last_index)
+        self._stored_term = raft.term
         self._started_empty = raft.log.last_term == 0
         self.target = self._entry_id(stored_commit) if stored_commit else None  # the position to reach, if it's known
         self.is_complete = False  # whether the state includes everything that this server has ever applied
 
-    def on_append(self, message: Append) -> None:
-        """Learn the leader's commit index, unless the message is a heartbeat that leaves it out."""
-        has_commit_index = message.prev_index > 0 or bool(message.entries)
-        if has_commit_index and message.term == self._raft.term:
+    def on_append(self, message: Append, now: float) -> None:
+        """Learn the leader's commit index from the message, or ask for it."""
+        if message.term != self._raft.term:
+            return
+        if message.term == self._stored_term:
+            self._ask(message.src, now)
+        elif message.prev_index > 0 or message.entries:  # other heartbeats leave out the commit index
             self.leader_found(message.commit)
+
+    def _ask(self, leader: str, now: float) -> None:
+        if now >= self._ask_at and self._network.send(Relay(self._raft.id, leader, self.relay_id, ReadIndex())):
+            self._ask_at = now + self._raft.settings.heartbeat_interval_s
+
+    def on_reply(self, reply: RelayReply) -> None:
+        """Handle a reply with `relay_id`. After a refusal, a later Append repeats the request."""
+        if reply.outcome.kind == OK:
+            self.leader_found(ReadIndex.value_of(reply.outcome))
 
     def leader_found(self, commit: int) -> None:
         """Record the commit index of the current term's leader, which may be this server."""
         if self.target is None:
-            # The end of the stored log matters if the leader's message was delayed from before the restart.
-            self.target = max((self._raft.term, commit), self._stored_end)
+            self.target = (self._raft.term, commit)
 
     def apply_limit(self, commit: int) -> int:
         """Return how far the server may apply. Until its term is durable, it only applies what a crash would keep."""

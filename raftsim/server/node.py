@@ -119,7 +119,8 @@ class Node:
         self.apply_to = 0  # the highest index known to be committed
         self.apply_batch = node_settings.apply_batch_entries
         self.far_behind = FAR_BEHIND_ENTRIES
-        self.catch_up = CatchUp(raft, restored.commit)
+        first_number = rng.getrandbits(48)
+        self.catch_up = CatchUp(raft, restored.commit, network, relay_id=first_number)
         self.restore_buffer = RestoreBuffer(self.continuity)
         decode_ahead = self.layers.decode_ahead
         self.entry_decoding = None if decode_ahead is None else EntryDecoding(decode_ahead)
@@ -135,7 +136,7 @@ class Node:
         self.records = MemberRecords(raft, config, clock, detector, self.reachability, node_settings.dead_after_s)
 
         # Requests from clients, and from this server as the leader
-        self.router = self._new_router(node_settings, rng, history_id, cluster_id)
+        self.router = self._new_router(node_settings, first_number, history_id, cluster_id)
         submit = self.router.submit_decision
         self.autopilot = Autopilot(raft, config, clock, self.records, node_settings, submit, self._observe)
         self.duties = LeaderDuties(raft, self.layers, self.autopilot, self.restore_buffer, clock, node_settings, submit)
@@ -161,7 +162,7 @@ class Node:
         elif type(message) is VoteReply:
             self.clock.schedule_turn()  # a rejected vote may move the next election earlier
         elif self.catch_up.target is None and type(message) is Append:
-            self.catch_up.on_append(message)
+            self.catch_up.on_append(message, now)
         self._turn_if_due()
 
     def _receive_for_server(self, message: Relay | RelayReply | MemberInfo | Ping) -> None:
@@ -171,7 +172,10 @@ class Node:
             self.router.receive_relay(message)
             self.clock.schedule_turn()
         elif isinstance(message, RelayReply):
-            self.router.receive_reply(message)
+            if message.id == self.catch_up.relay_id:
+                self.catch_up.on_reply(message)
+            else:
+                self.router.receive_reply(message)
             self.clock.schedule_turn()
         elif message.probe is not None:
             self.reachability.receive(message.src, message.probe, self.clock.now())
@@ -436,7 +440,7 @@ class Node:
 
     # Wiring up requests
 
-    def _new_router(self, settings: NodeSettings, rng: Random, history_id: str, cluster_id: str) -> RequestRouter:
+    def _new_router(self, settings: NodeSettings, first_number: int, history_id: str, cluster_id: str) -> RequestRouter:
         detector = self.failure_detector
         local_handlers: LocalHandlers = {
             requests.ReadStatus: self._read_status,
@@ -452,7 +456,7 @@ class Node:
             boundary=self.layers.boundary,
             restore_buffer=self.restore_buffer,
             network=self.network,
-            jobs=PendingRequests(self.clock, settings, self.observer, first_number=rng.getrandbits(48)),
+            jobs=PendingRequests(self.clock, settings, self.observer, first_number=first_number),
             records=self.records,
             reachability=self.reachability,
             local_handlers=local_handlers,

@@ -17,7 +17,7 @@ from raftsim.raft.settings import Settings
 from raftsim.server.node import Node
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo, PeerMessage
-from raftsim.server.requests import Command, Outcome, Query, Request
+from raftsim.server.requests import OK, Command, Outcome, Query, ReadIndex, Relay, RelayReply, Request
 from tests.raft.disk import HandDisk
 
 
@@ -266,6 +266,13 @@ def follower_of_b(**node_settings: Any) -> Station:
 def heartbeat(station: Station, *, term: int, leader: str, commit: int = 0) -> Append:
     log = station.node.raft.log
     return Append(term, leader, station.id, log.last_index, log.last_term, [], commit, 0)
+
+
+def confirm_read_index(station: Station, index: int) -> None:
+    """Answer the follower's only relay, which asks for a read index."""
+    (relay,) = station.took(Relay)
+    assert relay.request == ReadIndex()
+    station.receive(RelayReply(relay.dst, relay.src, relay.id, Outcome(OK, index)))
 
 
 def leader_of_three(*, ready: bool = True, settings: Settings | None = None, **node_settings: Any) -> Station:

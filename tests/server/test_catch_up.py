@@ -9,8 +9,19 @@ import pytest
 from raftsim.raft.config import of
 from raftsim.raft.log import COMMAND, NOOP, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, Install
-from raftsim.server.requests import NOT_CAUGHT_UP, OK, REFUSED, Outcome, Query, ReadState, Request
-from tests.server.harness import Station, depose, follower_of_b, heartbeat, leader_of_three
+from raftsim.server.requests import (
+    BUSY,
+    NOT_CAUGHT_UP,
+    OK,
+    REFUSED,
+    Outcome,
+    Query,
+    ReadState,
+    Relay,
+    RelayReply,
+    Request,
+)
+from tests.server.harness import Station, confirm_read_index, depose, follower_of_b, heartbeat, leader_of_three
 
 SAVE = ReadState(stale=True)
 READ = Query(("all",), stale=True)
@@ -67,6 +78,7 @@ def test_server_that_never_joined_has_nothing_to_save() -> None:
 def test_caught_up_server_serves_stale_reads_without_leader() -> None:
     station = restarted(with_snapshot=True)
     station.receive(heartbeat(station, term=1, leader="b", commit=LAST))
+    confirm_read_index(station, LAST)
     station.wait(60)
     assert station.node.raft.leader is None
     assert saved(station) == WHOLE
@@ -77,6 +89,7 @@ def test_requests_wait_for_the_whole_replay() -> None:
     outcomes = station.ask(SAVE, READ)
     assert outcomes == []
     station.receive(heartbeat(station, term=1, leader="b", commit=LAST))
+    confirm_read_index(station, LAST)
     state, commands = (outcome.value for outcome in outcomes)
     assert (state.meta.index, b"".join(state.parts), b"|".join(commands)) == (LAST, WHOLE, WHOLE)
 
@@ -114,11 +127,11 @@ def test_catch_up_includes_applied_but_unsynced_entries() -> None:
     station.disk.unsynced.clear()
     restart(station)
     station.receive(heartbeat(station, term=1, leader="b", commit=LAST))
+    confirm_read_index(station, LAST)
     assert station.node.applied_index == 5
     assert outcome_of(station, SAVE) == BEHIND
 
 
-@pytest.mark.xfail(strict=True, reason="an Append doesn't show whether it was sent before the restart")
 def test_message_from_before_restart_does_not_hide_unsynced_entries() -> None:
     station = follower_of_b()
     delayed = Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0)
@@ -129,6 +142,35 @@ def test_message_from_before_restart_does_not_hide_unsynced_entries() -> None:
     restart(station)
     station.receive(delayed)
     assert outcome_of(station, SAVE) == BEHIND
+    confirm_read_index(station, LAST)
+    assert outcome_of(station, SAVE) == BEHIND
+    station.receive(Append(1, "b", "a", 5, 1, WRITES[4:], LAST, 0))
+    assert saved(station) == WHOLE
+
+
+def test_read_index_from_before_restart_sets_no_target() -> None:
+    station = restarted()
+    station.receive(heartbeat(station, term=1, leader="b", commit=LAST))
+    (earlier,) = station.took(Relay)
+    restart(station)
+    station.receive(heartbeat(station, term=1, leader="b", commit=LAST))
+    station.receive(RelayReply("b", "a", earlier.id, Outcome(OK, LAST)))
+    assert outcome_of(station, SAVE) == BEHIND
+
+
+def test_request_for_read_index_is_repeated_once_per_heartbeat_interval() -> None:
+    station = restarted()
+    append = heartbeat(station, term=1, leader="b", commit=LAST)
+    station.receive(append, append)
+    (refused,) = station.took(Relay)
+    station.receive(RelayReply("b", "a", refused.id, Outcome(REFUSED, reason=BUSY)))
+    assert station.node.catch_up.target is None
+    station.wait(station.settings.heartbeat_interval_s)
+    station.receive(append)
+    confirm_read_index(station, LAST)
+    station.wait(station.settings.heartbeat_interval_s)
+    station.receive(append)
+    assert (station.took(Relay), saved(station)) == ([], WHOLE)
 
 
 def test_wiped_server_refuses_until_it_reaches_the_leaders_commit_index() -> None:
@@ -215,8 +257,9 @@ def test_old_state_is_readable_during_a_snapshot_restore_only_if_caught_up(write
 @pytest.mark.parametrize("urgent", [False, True])
 def test_heartbeat_without_a_commit_index_sets_no_target(urgent: bool) -> None:
     station = restarted()
-    station.receive(Append(1, "b", "a", 0, 0, urgent=urgent))
-    station.receive(Append(1, "b", "a", LAST, 1, commit=LAST + 5))
+    station.receive(Append(2, "c", "a", 0, 0, urgent=urgent))
+    station.receive(Append(2, "c", "a", LAST, 1, [Entry(2, NOOP)], LAST + 5))
+    station.sync()
     assert outcome_of(station, SAVE) == BEHIND
 
 
@@ -233,4 +276,6 @@ def test_deposed_leader_cannot_rewind_a_server_that_crashed_in_a_new_term(is_syn
     station.disk.unsynced.clear()
     restart(station)
     station.receive(heartbeat(station, term=1, leader="b", commit=5))
+    if not is_synced:
+        confirm_read_index(station, 5)
     assert outcome_of(station, READ) == (BEHIND if is_synced else before)

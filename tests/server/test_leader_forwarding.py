@@ -34,7 +34,17 @@ from raftsim.server.requests import (
 )
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
-from tests.server.harness import ALL, Station, acknowledge, confirm, depose, follower_of_b, heartbeat, leader_of_three
+from tests.server.harness import (
+    ALL,
+    Station,
+    acknowledge,
+    confirm,
+    confirm_read_index,
+    depose,
+    follower_of_b,
+    heartbeat,
+    leader_of_three,
+)
 
 X = Command(b"x")
 
@@ -212,6 +222,7 @@ def test_replies_from_before_restart_are_ignored() -> None:
     before = [relayed(station, X)[1] for _ in range(20)]
     station.start()
     station.receive(heartbeat(station, term=1, leader="b"))
+    confirm_read_index(station, 1)
     asked = [relayed(station, X) for _ in range(20)]
     for relay in before:
         station.receive(reply(relay, Outcome(OK, "old")))

@@ -33,7 +33,16 @@ from raftsim.server.requests import (
     RelayReply,
 )
 from raftsim.sim.world import World
-from tests.server.harness import ALL, Station, acknowledge, do, follower_of_b, heartbeat, leader_of_three
+from tests.server.harness import (
+    ALL,
+    Station,
+    acknowledge,
+    confirm_read_index,
+    do,
+    follower_of_b,
+    heartbeat,
+    leader_of_three,
+)
 from tests.server.test_operator_restore import alone, ask
 
 # Dissertation 6.4: a follower gets a read index from the leader and serves the read locally.
@@ -373,6 +382,7 @@ def test_expired_stale_read_does_not_hold_up_later_ones() -> None:
     later = station.ask(Query(("all",), stale=True))
     station.wait(3.0)
     station.receive(heartbeat(station, term=1, leader="b", commit=2))
+    confirm_read_index(station, 2)
     assert expired == [Outcome(REFUSED, reason=NOT_CAUGHT_UP, detail={"empty": False})]
     assert later == [Outcome(OK, (b"2",))]
 

@@ -11,7 +11,15 @@ from raftsim.raft.log import Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, Install, Vote
 from raftsim.server.requests import STOPPED, Command, Outcome, Query
 from raftsim.trace.events import APPLY, RESTORE
-from tests.server.harness import ALL, Station, acknowledge, follower_of_b, heartbeat, leader_of_three
+from tests.server.harness import (
+    ALL,
+    Station,
+    acknowledge,
+    confirm_read_index,
+    follower_of_b,
+    heartbeat,
+    leader_of_three,
+)
 from tests.server.test_compaction import THREE
 
 RECEIVED = SnapshotMeta(5, 1, THREE, 1)
@@ -98,6 +106,7 @@ def test_restore_restarts_after_crash() -> None:
     station.start(turn=False)
     assert (station.node.applied_index, station.machine.commands) == (0, [])
     station.receive(heartbeat(station, term=1, leader="b"))
+    confirm_read_index(station, 5)
     assert (stale(station), station.node.applied_index) == ((b"one", b"two"), 5)
 
 
