@@ -18,6 +18,9 @@
 - `idle_clients.py`: clients that disappear without closing their connections
 - `oracle/`: the users, and the checks of what they observe
 
+The swarm decides whether an excuse applies from its own record of the disks, messages, and requests. After the storm, a
+shutdown may only time out if the disks are slow.
+
 A needless repair could hide a bug, so the operator follows these rules:
 
 - If a server lists another in `retry_join`, the operator adds it only if the operator may have removed it.
