@@ -31,5 +31,7 @@ A third of the seeds use the default protocol settings. The additional faults ap
 - 15%: a bandwidth limit on every link
 - Every run that repairs all servers: a follower that rejects all entries. Half of them also have divergent logs.
 
+Most storms with membership changes also add servers back, until shortly before their end.
+
 Seeds use time slots of 1, 20, or 250 ms, so that the swarm tests both single losses and bursts.
 """
