@@ -10,9 +10,9 @@ class ClientError(Exception):
 
 
 class Refused(ClientError):
-    """The request had no effect and never will.
+    """The request had no effect and never will, so it's safe to retry.
 
-    See `raftsim.server.requests` for the possible values of `reason` and `detail`.
+    `reason` is a short phrase such as "no leader", "busy", or "invalid", and `detail` may have the specifics.
     """
 
     def __init__(self, reason: str, detail: Any = None) -> None:
@@ -24,7 +24,7 @@ class Refused(ClientError):
 class Unknown(ClientError):
     """The request may have taken effect, or may still take effect later.
 
-    `reason` is either one of the reasons in `raftsim.server.requests` or says that the session was lost.
+    Read the current state before you repeat it. `reason` is a short phrase such as "leadership lost" or "timed out".
     """
 
     def __init__(self, reason: str) -> None:

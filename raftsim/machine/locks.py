@@ -56,12 +56,10 @@ class Locks:
     For a release command, `apply` returns {"released": bool}, which is False if the lock wasn't held or had a different
     owner.
 
-    These queries are supported:
+    It supports these queries, whose "index" is the log index of the last change to any lock:
 
-    ("owner", name) -> {"owner": str or None, "token": int, "index": int}
-    ("list",) -> {"locks": [[name, owner, token], ...] sorted by name, "index": int}
-
-    "index" is the index of the last change to any lock.
+    - ("owner", name) returns {"owner": str or None, "token": int, "index": int}.
+    - ("list",) returns {"locks": [[name, owner, token], ...], "index": int}, sorted by name.
     """
 
     def __init__(self) -> None:

@@ -32,7 +32,7 @@ Row = tuple[int, int, int, int, list[tuple[int, bytes]]]  # a session's ID, foll
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Limits on the session table.
+    """Limits for `Sessions`: how many sessions it keeps, and how many results and bytes of results each one keeps.
 
     Every server in a cluster must always use the same limits. Otherwise, the same log would produce different states.
     """

@@ -295,7 +295,12 @@ Request = (
 
 @dataclass(slots=True)
 class Outcome:
-    """The result of a request. `forwarded` means that another server handled it over a peer link."""
+    """The result of a request.
+
+    `kind` is "ok" if it took effect, "refused" if it had no effect and is safe to retry, and "unknown" if it may take
+    effect. `value` is the result of an "ok" request. Otherwise, `reason` and `detail` say what went wrong. `forwarded`
+    means that the server passed the request on to another server.
+    """
 
     kind: Literal["ok", "refused", "unknown"]
     value: Any = None

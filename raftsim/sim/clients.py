@@ -32,7 +32,12 @@ SESSION_RESULTS: Final = Limits().results  # the number of results that a sessio
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """The settings for `Clients`. All durations are in virtual time."""
+    """The settings for `Clients`, with durations in virtual seconds.
+
+    Each client waits about `think_s` after a response before its next call. To send calls without waiting for
+    responses, set `open_loop_interval_s`. A client gives up on a server after `answer_timeout_s`, and on a call after
+    `patience_s`.
+    """
 
     clients: int = 4
     mix: Mix = field(default_factory=Mix)

@@ -28,7 +28,10 @@ SEARCH: Final = "search"
 
 @dataclass(frozen=True, slots=True)
 class Budget:
-    """Limits on the work to do before reporting a part as unknown.
+    """Limits on the work that `linearizable` does before it gives up with UNKNOWN.
+
+    To search longer, raise `search_rounds` and `search_nodes`. `search_rounds` limits the states that each round visits
+    for a group of keys. `search_nodes` limits the total, and therefore the memory.
 
     The limits are counts rather than timeouts, so the verdict is the same on every machine.
     """
@@ -48,8 +51,7 @@ def linearizable(
 
     `order` lists the operation numbers in the order that the system claims they took effect. By default, operations are
     ordered by `index`. This order is replayed first, and if it's valid, the history is linearizable. Otherwise, the
-    history is split into parts by key. Each part goes through the zone check, a sweep, and finally a search that is
-    interleaved with the searches of the other parts.
+    checker searches for another order, within the limits of `budget`.
 
     Raises ValueError if the history is invalid, because the model doesn't support one of its functions or an operation
     returned before it was called.

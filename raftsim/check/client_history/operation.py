@@ -15,8 +15,7 @@ class Operation:
 
     Both times must come from the same monotonic clock. `returned` is None for an indeterminate (open) operation, which
     may have taken effect or may still do so. A refused operation had no effect and doesn't belong in a history. The
-    model defines the functions, arguments, and outputs (see raftsim/check/client_history/models.py). Values must be
-    hashable.
+    model, `Map` or `Register`, defines the functions, arguments, and outputs. Values must be hashable.
 
     `index` is the operation's position in the system's own order, as reported by the system, or 0 if it wasn't
     reported. For a write, it's the index of the log entry. For a read, it's the index of the newest entry that the read

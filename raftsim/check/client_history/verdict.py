@@ -65,11 +65,11 @@ class Counterexample:
 class CheckResult:
     """The result of a linearizability check.
 
-    `verdict` is OK, VIOLATED (with a counterexample), or UNKNOWN. UNKNOWN isn't a pass. `decided_by` counts the parts
-    of the history that each stage decided.
+    `verdict` is OK, VIOLATED (with a counterexample), or UNKNOWN. UNKNOWN isn't a pass. `undecided` then lists the
+    groups of keys that exceeded the budget. `decided_by` counts the groups that each of the checker's methods decided.
 
-    `order` explains why the order that the system claims is invalid. It's "" if the order is valid or none was given.
-    An invalid order is a bug in the system, even if clients couldn't observe it.
+    If you gave the checker your system's own order of operations, and that order is invalid, `order` explains why.
+    That's a bug in the system, even if clients couldn't observe it. Otherwise, `order` is "".
     """
 
     verdict: Literal["ok", "violated", "unknown"]

@@ -180,10 +180,7 @@ class InvariantBroken(Exception):
 
 
 class TargetError(Exception):
-    """Raised when the cluster can't be started or reached, or doesn't support a step.
-
-    The message is a single sentence.
-    """
+    """Raised when the cluster can't be started or reached, or doesn't support a step. The message says why."""
 
 
 class Ticket(Protocol):

@@ -77,7 +77,7 @@ class Figures:
         return None if self.write_stall is None else self.write_stall.length_s
 
     def plain(self) -> dict[str, Any]:
-        """Return the figures as JSON data. The keys are public."""
+        """Return the figures as JSON data, with the same keys as in `raftsim run -json`."""
         return {
             "first_leader_s": _rounded(self.first_leader_s),
             "end_s": _rounded(self.end_s),
