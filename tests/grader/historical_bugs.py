@@ -1,4 +1,18 @@
-"""Bugs that production libraries have fixed, as extensions of full_raft.py. Each bug's base class is its fix."""
+"""Bugs that production libraries have fixed, as extensions of full_raft.py. Each bug's base class is its fix.
+
+Three bugs in etcd-io/raft have no model. To find one, edit a copy of v3.7.0, and run `raftsim test -library=./copy`:
+
+- e6ce296 fails `applied configuration safety`. On MsgTimeoutNow, make a promotable follower call `campaign` instead of
+  `hup`, so that a transfer's target campaigns with an unapplied membership change.
+- e419ba5 fails `catch-up`. Make `Inflights.reset` keep `bytes`, so that a stale count stalls replication.
+- 76f1249 fails `message sanity`. Make `raftLog.term` return 0 and no error for an index outside the log, so that a
+  leader sends term 0 for a compacted entry.
+
+For e6ce296 and 76f1249, the check stops the run at the bad message, before any damage follows.
+
+Two rare findings in hashicorp/raft have neither a model nor a known seed. `VerifyLeader` counts a non-voter's response,
+which allows a stale read, and installing a snapshot can replace a newer configuration from the log.
+"""
 
 from tests.grader import full_raft
 
