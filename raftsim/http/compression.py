@@ -25,6 +25,8 @@ def compressed(response: HttpResponse, headers: Mapping[str, str]) -> Slices[Htt
 
     Errors and empty bodies are compressed too. The encoding is the first supported entry in Accept-Encoding that has no
     quality value. Responses to requests with an Upgrade header are never compressed.
+
+    Unlike Nomad's, a compressed body always has a Content-Type, which is application/octet-stream if it's empty.
     """
     accepted = headers.get("accept-encoding")
     if accepted is None or "upgrade" in headers or len(response.body) > MAX_CODED_BYTES:

@@ -2,6 +2,9 @@
 
 A pattern that's valid in Python has Python's meaning, unless it has a POSIX class. Only patterns with few operators may
 backtrack. That rule can't become stricter, because earlier releases accepted every such pattern.
+
+Such a pattern backtracks if RE2 can't run it, or if the engines' anchors could disagree about a value
+(`anchors_agree`). In a pattern with more operators, the anchors have RE2's meaning, as in Nomad.
 """
 
 from __future__ import annotations
