@@ -5,7 +5,9 @@ old client and a new client could share a session, and one would get the other's
 adds the history to each registration before it proposes it. This works for clients of every release.
 
 A registration stays unbound while a member may run an earlier release. The client covers that case, because it never
-uses a session in another history (client/server_choice.py).
+uses a session in another history (client/server_choice.py). Clients of 0.3.0 and earlier don't, so they can share a
+session if a rebuilt cluster has a member that the leader has never seen. That can't happen after a recovery, or after a
+bootstrap with a configured cluster ID, because earlier releases can't join those histories.
 """
 
 from __future__ import annotations
