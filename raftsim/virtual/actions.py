@@ -62,7 +62,10 @@ class ActionRecord:
 
 
 def ineffective_actions(records: Sequence[ActionRecord]) -> list[str]:
-    """Return the labels of the actions that had no effect in any run. A test may end before it repairs a fault."""
+    """Return the labels of the actions that had no effect in any run.
+
+    A test may end before it repairs a fault. Any repair of that kind is excused, even if it's for another server.
+    """
     labels = {label for record in records for label in record.scheduled}
     for record in records:
         repairs = {label for label, faults in record.scheduled.items() if record.faults.intersection(faults)}
