@@ -7,7 +7,7 @@ from textwrap import fill
 
 from raftsim.base.tiers import AGENT
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.mutant import FAULT_LABELS, Mutant
+from raftsim.bughunt.mutants.mutant import Mutant
 from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "mutants.md"
@@ -25,9 +25,8 @@ def text() -> str:
 
 def _entry(mutant: Mutant) -> str:
     title = mutant.title[0].upper() + mutant.title[1:]
-    faults = ", ".join(FAULT_LABELS[fault] for fault in mutant.needs) or "none"
     tier = " Tier: `agent`." if mutant.tier == AGENT else ""
-    return f"- `{mutant.id}`: {title}.{tier} Faults: {faults}. Check: `{mutant.failed_check}`."
+    return f"- `{mutant.id}`: {title}.{tier} Check: `{mutant.failed_check}`."
 
 
 if __name__ == "__main__":

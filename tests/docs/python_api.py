@@ -14,6 +14,8 @@ from importlib import import_module
 from textwrap import fill
 from typing import Any, Protocol, is_typeddict
 
+from raftsim.scenario.language.read_steps import VERBS
+from raftsim.testing import RaftsimCluster
 from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "python-api.md"
@@ -52,6 +54,14 @@ PUBLIC_MEMBERS = {
 PRIVATE_MEMBERS = {"Cluster.read"}
 # Programs get these objects from a function or a fixture.
 PRIVATE_CONSTRUCTORS = {"CallOutcome", "Cluster", "EmbeddedServer", "RaftsimCluster", "TestedCluster", "VirtualCluster"}
+# These classes share descriptions with another part of the manual, so those members only get their signatures.
+SHARED_MEMBERS = {
+    "Cluster": (
+        "Each of these methods runs the [scenario step](scenario-language.md#steps) with the same name. Pass the "
+        'step\'s value first, and its options as keyword arguments, as in `crash("leader", as_="old")`:'
+    ),
+    "VirtualCluster": "These members work as they do in [`RaftsimCluster`](#raftsimcluster):",
+}
 # Constants have no docstrings.
 CONSTANTS = {
     "raftsim.check.OK": "The verdict for a linearizable history.",
@@ -122,9 +132,26 @@ def _class_section(cls: type) -> Iterator[str]:
     elif cls.__name__ not in PRIVATE_CONSTRUCTORS and Protocol not in cls.__bases__:
         yield fill(f"`{_call(cls.__name__, cls)}`", 120)
     yield _docstring(cls)
-    if members := [*_members(cls)]:
+    described, shared = [], []
+    for name, label, summary in _members(cls):
+        if _is_shared(cls, name, summary):
+            shared.append(f"- `{label}`")
+        else:
+            described.append(_item(label, summary))
+    if described:
         yield "Members:"
-        yield "\n".join(members)
+        yield "\n".join(described)
+    if shared:
+        yield fill(SHARED_MEMBERS[cls.__name__], 120)
+        yield "\n".join(shared)
+
+
+def _is_shared(cls: type, name: str, summary: str) -> bool:
+    if cls.__name__ == "Cluster":
+        return name in VERBS and VERBS[name].about.startswith(summary)
+    if cls.__name__ == "VirtualCluster":
+        return hasattr(RaftsimCluster, name) and summary == _summary(RaftsimCluster, name)
+    return False
 
 
 def public_members(cls: type) -> list[str]:
@@ -137,7 +164,8 @@ def public_members(cls: type) -> list[str]:
     return [name for name in names if f"{cls.__name__}.{name}" not in PRIVATE_MEMBERS]
 
 
-def _members(cls: type) -> Iterator[str]:
+def _members(cls: type) -> Iterator[tuple[str, str, str]]:
+    """Yield the name, label, and summary of each public method and property."""
     for name in public_members(cls):
         member = getattr(cls, name)
         if isinstance(member, property | cached_property):
@@ -146,9 +174,13 @@ def _members(cls: type) -> Iterator[str]:
             label = _call(name, member)
         else:
             continue  # Fields appear as the constructor's parameters.
-        docstring = inspect.getdoc(member)
-        assert docstring, f"{cls.__name__}.{name} has no docstring"
-        yield _item(label, docstring.partition("\n\n")[0])
+        yield name, label, _summary(cls, name)
+
+
+def _summary(cls: type, name: str) -> str:
+    docstring = inspect.getdoc(getattr(cls, name))
+    assert docstring, f"{cls.__name__}.{name} has no docstring"
+    return " ".join(docstring.partition("\n\n")[0].split())
 
 
 def _is_public(cls: type) -> bool:

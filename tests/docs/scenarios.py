@@ -20,7 +20,8 @@ To run a scenario, use `raftsim run NAME`. You can also add `-live` to run it ag
 as *simulator only*. Each scenario file starts with a longer description.
 
 Many scenarios catch specific [mutants](mutants.md), which are known bugs that you can inject. To see what a mutant
-does, run `raftsim run NAME -mutant=BUG`. Each of the famous outages lists the options that prevent it.
+does, run `raftsim run NAME -mutant=BUG`. Each of the famous outages lists the options that prevent it. To present a
+lecture, see [Teach Raft](../how-to/teach-raft.md#give-a-lecture).
 """
 SECTIONS = {
     "For operators": """
