@@ -211,7 +211,7 @@ def test_shown_commands_work_when_pasted(home: Path, flags: tuple[str, ...]) -> 
         assert json.loads(paste(shown_command(terminal)))["Items"] == {"value": "1"}
         killed = press(terminal, "k", r"✓ ok  Killed (n\d)")[1]
         kill = shown_command(terminal)
-        terminal.wait_for("won the election")
+        terminal.wait_for(r"won the election\. Press \[d\]")
         press(terminal, "d", "✓ ok  Removed")
         remove = shown_command(terminal)
         press(terminal, "r", "✓ ok  Restarted")
