@@ -72,6 +72,7 @@ MOVED_SECTIONS: Final = {
     "benchmarks#mit-lab-solutions": "test-an-mit-lab-solution#understand-a-failure",
     "benchmarks#swarm": "benchmarks#simulation",
     "benchmarks#the-bottleneck": "benchmarks#throughput",
+    "commands#raftsim-operator-root-keyring": "commands#raftsim-operator-root",
     "configuration#histories": "startup#histories",
     "configuration#how-a-server-starts": "startup#how-a-server-starts",
     "configuration#initial-servers": "startup#initial-servers",

@@ -30,7 +30,7 @@ def recover(*, name: str | None, dry_run: bool, yes: bool) -> None:
     If too few voters still have their data, it compares the logs and asks for confirmation. It then stops every server,
     keeps a backup, recovers the most up-to-date log with peers.json, and adds the other members back.
 
-    If the command is interrupted, run it again. It exits with 0 once the cluster has a quorum.
+    If the command is interrupted, run it again. The exit code is 0 once the cluster has a quorum.
     """
     local = open_cluster(name)
     dialog = RecoveryDialog(local, asks=not (yes or dry_run))

@@ -292,8 +292,8 @@ def _id_of(servers: list[Member], name: str) -> str:
 def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form: OutputFormat | None) -> None:
     """Transfer leadership to another voter.
 
-    The leader briefly rejects new writes, sends the target any entries it's missing, and tells it to start an election.
-    If this takes longer than an election timeout, the leader resumes normal operation and the command fails. The error
+    The leader holds back new writes, sends the target any entries it's missing, and tells it to start an election. If
+    this takes longer than an election timeout, the leader resumes normal operation and the command fails. The error
     tells you if the target might still take over.
     """
     key, value = _peer_selector(peer_id, peer_address, "Error transferring leadership to peer", "the destination peer")
