@@ -52,8 +52,8 @@ snapshot = GoGroup(
 @option(
     "stale",
     help=(
-        "Save this server's local state, which may be missing recent writes. Works without a leader, provided that the "
-        "server has caught up with one since it started."
+        "Save this server's local state, which may be missing recent writes. Works without a leader, unless the "
+        "server has crashed and hasn't caught up with one since."
     ),
 )
 @option("redact", dest="without_secrets", help="Remove secrets before the file is saved. See the redact command.")
