@@ -63,8 +63,8 @@ class World(Simulation[Host]):
     - `down` lists the servers that shouldn't be started.
     - `held` returns the initial contents of a server's disk, given the server name and the initial configuration.
     - `links` overrides `network` for individual one-way links, keyed by (src, dst) server names.
-    - `founded` starts the initial servers as confirmed founders. Otherwise, they have to establish that first (see
-      raft/disk_incarnation.py).
+    - `founded=False` starts the initial servers with empty disks, to test a bootstrap. They can't elect a leader until
+      all of them have reached each other.
     - `compared` checks the servers' results against a reference state machine that never restarts. A query is only
       checked if its server applied the latest command and hasn't restored a snapshot since.
     - `listener` creates a listener for state machine changes each time a server starts, given the server name.
@@ -74,7 +74,7 @@ class World(Simulation[Host]):
     - `raft_factory` substitutes a subclass of the protocol, such as the one that checks Raft's rules.
 
     Useful attributes include `names`, `ids` and `hosts` (both keyed by name), `network` and its counters, `cluster_id`,
-    `checkers`, and `reference`. The last two may be None. `faults` injects and clears the faults in raftsim/faults.
+    `checkers`, and `reference`. The last two may be None. `faults` injects and clears the same faults as a scenario.
     """
 
     def __init__(

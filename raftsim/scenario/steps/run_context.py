@@ -408,9 +408,10 @@ class RunContext:
 
 
 class Ended(Exception):
-    """Ends a run before its last step.
+    """Raised when a step can't run or has an unexpected result, which ends the run.
 
-    `reason` is the full message, which combines `problem`, `advice`, and `state`. See `Report` for the fields.
+    `verdict` is the run's verdict, and `failed_check` names the check that failed, if any. `reason` is the full
+    message. Its parts are `problem` (what went wrong), `advice` (what would help), and `state` (the servers' states).
     """
 
     def __init__(
