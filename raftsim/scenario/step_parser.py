@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 from raftsim.base.tiers import AGENT
 from raftsim.scenario.language import python_values
 from raftsim.scenario.language.bound_names import Names
-from raftsim.scenario.language.problems import BadScenario, FieldError
+from raftsim.scenario.language.problems import PROGRAM, BadScenario, FieldError
 from raftsim.scenario.language.read_steps import read_step
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.language.yaml_fields import Field, Notes
@@ -56,6 +56,8 @@ class StepParser:
 
     def line(self) -> int:
         """Return the line that the Python scenario is currently executing, or 0 if it has no file."""
+        if self._scenario.file == PROGRAM:
+            return 0
         frame = sys._getframe()
         while frame is not None and frame.f_code.co_filename != self._scenario.file:
             frame = frame.f_back  # type: ignore[assignment]

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from functools import cache
 from typing import Any, Final
 
 from raftsim.base.input.error_list import is_full
@@ -74,12 +75,18 @@ def read_step(field: Field, names: Names) -> Step:
     for other in verbs[1:]:
         if other.word not in verb.keys:
             raise other.problem(f"a step can only have one action. Move {other.word!r} to its own list item")
-    inner_keys = CONDITION_KEYS if name in ("until", "check") else verb.value_keys - {"zone", "others"}
-    block = field.with_misplaced(dict.fromkeys(inner_keys, f"under {name!r}")).block(f"{name!r}", (name, *verb.keys))
+    block = field.with_misplaced(_inner_keys(name)).block(f"{name!r}", (name, *verb.keys))
     value = block.entries[name][1].with_misplaced(dict.fromkeys(verb.keys, f"next to {name!r}, not under it"))
     action = verb.read(block, value, names)
     names.record_verb(name)
     return Step(verbs[0].line, name, action)
+
+
+@cache
+def _inner_keys(name: str) -> Mapping[str, str]:
+    """Return the keys that belong under a verb, each with that advice."""
+    keys = CONDITION_KEYS if name in ("until", "check") else VERBS[name].value_keys - {"zone", "others"}
+    return dict.fromkeys(keys, f"under {name!r}")
 
 
 def _hint(key: Field) -> str:

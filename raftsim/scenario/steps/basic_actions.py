@@ -70,7 +70,7 @@ class Run:
             failed[:] = [condition for condition in throughout if not condition.holds(view)]
             return bool(failed)
 
-        if await context.spend(any_failed, self.for_s):
+        if await context.spend(any_failed if throughout else lambda _: False, self.for_s):
             raise context.violated(f"throughout {failed[0].text} no longer holds{failed[0].measured(context.view())}")
         context.report.expectations += len(throughout)
         for condition in throughout:
