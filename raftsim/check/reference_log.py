@@ -106,7 +106,20 @@ class Change:
         return self.first_index + len(self.terms) - 1
 
 
-def changed(log: ReferenceLog, first_index: int, entries: Sequence[Any]) -> Change:
+class ConfigHashes:
+    """The hash of the configuration entry that was last seen at each index, because every new server receives it."""
+
+    def __init__(self) -> None:
+        self._latest: dict[int, tuple[int, Any, int]] = {}  # (term, configuration, hash), by index
+
+    def of(self, index: int, term: int, config: Any) -> int:
+        latest = self._latest.get(index)
+        if latest is None or latest[0] != term or latest[1] != config:
+            latest = self._latest[index] = (term, config, _config_hash(index, term, config))
+        return latest[2]
+
+
+def changed(log: ReferenceLog, first_index: int, entries: Sequence[Any], config_hashes: ConfigHashes) -> Change:
     """Return the change that writes `entries` to `log`, starting at `first_index`."""
     change = Change(first_index)
     previous = (log.hash_at(first_index - 1) or 0) if first_index else 0
@@ -116,7 +129,7 @@ def changed(log: ReferenceLog, first_index: int, entries: Sequence[Any]) -> Chan
         if type(data) is bytes:
             previous ^= hash((index, term, entry.kind, len(data), crc32(data)))
         else:
-            previous ^= _config_hash(index, term, data)
+            previous ^= config_hashes.of(index, term, data)
             change.configs.append((index, data))
         change.terms.append(term)
         change.hashes.append(previous)

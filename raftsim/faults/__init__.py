@@ -5,6 +5,7 @@
 - `kinds/`: the faults, and the primitives that each one needs from a world
 - `catalog.py`: every fault in `kinds/`, by name
 - `table.py`: injects and clears faults, and tracks the active ones
+- `index.py`: finds active faults by class and location
 - `partition_shapes.py`: the links that each kind of partition cuts
 
 ARCHITECTURE.md explains how to add a fault.

@@ -7,7 +7,7 @@ called its primitives. The simulator, the grader, and live clusters each impleme
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import MISSING, dataclass, fields
 from enum import IntEnum, auto
 from random import Random
@@ -42,7 +42,8 @@ class Fault(ABC, Generic[World_contra]):
     """A fault in a world that has the given primitives. The manual shows the first line of a subclass's docstring.
 
     A class that defines `clear` forms a *family* with its subclasses. The faults in a family can overlap, so `inject`
-    and `clear` receive those that are active at the same location, oldest first.
+    and `clear` receive those that are active at the same location, oldest first. They don't receive a fault that a
+    later one has replaced (see `scope`).
     """
 
     name: ClassVar[str]
@@ -68,6 +69,15 @@ class Fault(ABC, Generic[World_contra]):
     def location(self) -> str:
         """The server whose state the fault changes, or "" for the network."""
         return ""
+
+    @property
+    def scope(self) -> Hashable:
+        """What the fault changes, or None if it never replaces another fault.
+
+        While it's active, a fault replaces the earlier ones with the same class, location, and scope. This keeps faults
+        that are never cleared from slowing down later ones.
+        """
+        return None
 
     def unmet_precondition(self, _world: World_contra, /) -> str:
         """Return why the fault can't be injected right now, or "" if it can."""

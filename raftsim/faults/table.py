@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
 from raftsim.faults.fault import AnyFault, Effect, Fault, InstantFault, ServerFault
+from raftsim.faults.index import FaultIndex
 
 _World = TypeVar("_World")
 
@@ -42,24 +43,28 @@ class FaultTable(Generic[_World]):
 
     def __init__(self, world: _World) -> None:
         self.world = world
-        self.rows: list[ActiveFault] = []
+        self.active: FaultIndex[ActiveFault] = FaultIndex()
         self.observer: Callable[[AnyFault | Repair], None] | None = None
         self.timer: Callable[[AnyFault | None], AbstractContextManager[object]] = nullcontext
 
+    @property
+    def rows(self) -> list[ActiveFault]:
+        """A copy of the active rows."""
+        return list(self.active)
+
     def of(self, kind: type[AnyFault], location: str = "") -> list[ActiveFault]:
         """Return the rows for a class and its subclasses, on one server or everywhere."""
-        return [row for row in self.rows if location in ("", row.fault.location) and isinstance(row.fault, kind)]
+        return self.active.of(kind, location)
 
     def inject(self, fault: Fault[_World]) -> ActiveFault:
         """Inject a fault whose precondition holds. Raises ValueError if a parameter doesn't fit the world's state."""
         if self.observer is not None:
             self.observer(fault)
-        same_location = [row for row in self.rows if row.fault.location == fault.location]
-        self.forget(row for row in same_location if isinstance(fault, row.fault.ended_by))
+        self.forget(self.active.where(lambda kind: isinstance(fault, kind.ended_by), fault.location))
         with self.timer(fault):
             row = ActiveFault(fault, fault.inject(self.world, self._faults(fault.family, fault.location)))
         if not isinstance(fault, InstantFault):
-            self.rows.append(row)
+            self.active.append(row)
         return row
 
     def try_inject(self, fault: Fault[_World]) -> ActiveFault | None:
@@ -96,21 +101,23 @@ class FaultTable(Generic[_World]):
 
     def forget(self, rows: Iterable[ActiveFault]) -> list[ActiveFault]:
         """Remove and return whichever of these rows are still active, without changing the world."""
-        ended = [row for row in rows if row in self.rows]
+        ended = [row for row in rows if row in self.active]
         for row in ended:
             if row.on_end is not None:
                 row.on_end()
-            self.rows.remove(row)
+            self.active.remove(row)
         return ended
 
     def adopt(self, kind: type[ServerFault[Any]], servers: Collection[str]) -> None:
         """Record that exactly these servers have a fault in this class's family, after another process changed them."""
         targets = {row: row.fault.server for row in self.of(kind.family) if isinstance(row.fault, ServerFault)}
         self.forget(row for row, server in targets.items() if server not in servers)
-        self.rows += [ActiveFault(kind(server)) for server in sorted(servers) if server not in targets.values()]
+        for server in sorted(servers):
+            if server not in targets.values():
+                self.active.append(ActiveFault(kind(server)))
 
     def _faults(self, family: type[AnyFault], location: str) -> list[AnyFault]:
-        return [row.fault for row in self.of(family, location)]
+        return [row.fault for row in self.active.in_effect(family, location)]
 
 
 def out_of_service(rows: Iterable[ActiveFault]) -> set[str]:

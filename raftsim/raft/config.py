@@ -15,7 +15,7 @@ Every function checks these invariants on both its input and its result:
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from raftsim.raft.roles import LEARNER, MOVE, REMOVE, VOTER
@@ -82,6 +82,13 @@ class Config:
     servers: tuple[Server, ...] = ()
     returning: tuple[str, ...] = ()  # Learners that lost their disks and will become voters again once they catch up.
     removed: tuple[Removal, ...] = ()  # each server's latest removal, oldest first, even if it has since returned
+    # The approximate size in bytes, used to enforce limits. It's stored because every new server replays the entry.
+    size: int = field(init=False, repr=False, compare=False)
+
+    def __post_init__(self) -> None:
+        members = sum(3 * len(server.id) + len(server.address) + 16 for server in self.servers)
+        removals = sum(len(removal.id) + len(removal.join_id) + 16 for removal in self.removed)
+        object.__setattr__(self, "size", members + removals)
 
     @property
     def joint(self) -> bool:
@@ -98,12 +105,6 @@ class Config:
     def incarnation(self, id: str) -> int:
         """Return the incarnation that holds the vote of member `id`. Only meaningful for voters."""
         return next((server.incarnation for server in self.servers if server.id == id), 0)
-
-    @property
-    def size(self) -> int:
-        """The approximate size in bytes, used to enforce limits."""
-        members = sum(3 * len(server.id) + len(server.address) + 16 for server in self.servers)
-        return members + sum(len(removal.id) + len(removal.join_id) + 16 for removal in self.removed)
 
     def removal(self, id: str) -> Removal | None:
         """Return the record of a server's latest removal, or None if there is none."""

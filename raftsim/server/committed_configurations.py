@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from operator import itemgetter
 
 from raftsim.server.status_types import ConfigurationStatus
 
@@ -13,21 +14,26 @@ class CommittedConfigurations:
     def __init__(self) -> None:
         self._reported: dict[str, ConfigurationStatus] = {}
         self._abandoned: set[str] = set()
+        self._newest: ConfigurationStatus | None = None
 
     def note(self, name: str, configuration: ConfigurationStatus) -> None:
         """Record a server's current configuration."""
-        if configuration["committed"] and configuration["servers"] and name not in self._abandoned:
+        is_valid = configuration["committed"] and configuration["servers"] and name not in self._abandoned
+        if is_valid and configuration != self._reported.get(name):
             self._reported[name] = configuration
+            self._find_newest()
 
     def forget(self, name: str) -> None:
         """Record that a server's disk was wiped."""
         self._reported.pop(name, None)
         self._abandoned.discard(name)
+        self._find_newest()
 
     def start_over(self, abandoned: Iterable[str]) -> None:
         """Record a forced recovery, which can reuse log indexes. The `abandoned` servers keep the old history."""
         self._reported.clear()
         self._abandoned = set(abandoned)
+        self._find_newest()
 
     def excludes(self, id: str) -> bool:
         """Return whether the newest committed configuration is known and doesn't contain this server."""
@@ -44,7 +50,10 @@ class CommittedConfigurations:
 
     def newest(self) -> ConfigurationStatus | None:
         """Return the newest committed configuration, or None if no server has reported one."""
-        return max(self._reported.values(), key=lambda configuration: configuration["index"], default=None)
+        return self._newest
+
+    def _find_newest(self) -> None:
+        self._newest = max(self._reported.values(), key=itemgetter("index"), default=None)
 
 
 def votes_of(configuration: ConfigurationStatus) -> dict[str, bool]:

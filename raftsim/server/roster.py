@@ -80,6 +80,8 @@ class Roster:
     def merge(self, records: Iterable[Known]) -> None:
         """Merge records received from a peer."""
         for record in records:
+            if record == self.known.get(record.info.id):
+                continue  # Peers send every record whenever one of them changes.
             received = replace(record, info=as_read_by(self._own_info, record.info))
             known = self.known.get(received.info.id)
             if known is None or _precedence(received) > _precedence(known):

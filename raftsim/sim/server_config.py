@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from raftsim.machine.base import Listener, Machine
 from raftsim.raft.raft import NewRaft
@@ -36,3 +36,4 @@ class ServerConfig:
     listener: Callable[[str], Listener] | None = None
     draws: KeyedRandom | None = None  # None if draws are sequential
     raft_factory: RaftFactory | None = None
+    running: set[str] = field(default_factory=set)  # Each host keeps its name here while its server is up.

@@ -145,6 +145,7 @@ class World(Simulation[Host]):
             draws=self.draws,
             raft_factory=raft_factory,
         )
+        self.running: Collection[str] = self._server_config.running  # `alive` in no order, without a scan of the hosts
         for name in self.names:
             store = bootstrapped(self._genesis) if founded else self._new_store(name)
             self._set_up(name, store if held is None else held(name, self._genesis))

@@ -137,4 +137,6 @@ def _writer(cls: type) -> Callable[[Any], str]:
 
 @cache
 def _field_names(cls: type) -> tuple[str, ...]:
-    return tuple(field.name for field in fields(cls) if field.name not in RARE_FIELDS.get(cls.__name__, ()))
+    """Return the fields that are always recorded. Those that a class derives from its other fields never are."""
+    rare = RARE_FIELDS.get(cls.__name__, ())
+    return tuple(field.name for field in fields(cls) if field.init and field.name not in rare)

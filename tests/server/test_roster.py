@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -28,6 +29,15 @@ def test_new_server_prunes_only_its_predecessor_at_the_address(id: str) -> None:
     for _ in range(2):  # reconnecting changes nothing
         roster.link_opened(successor)
         assert list(roster.known.values()) == [Known(A), Known(B), Known(C, PRUNED, 1), Known(D), Known(successor)]
+
+
+def test_only_changed_records_are_ranked(monkeypatch: pytest.MonkeyPatch) -> None:
+    roster = linked_roster()
+    precedence = Mock(side_effect=lambda known: known.stamp)
+    monkeypatch.setattr("raftsim.server.roster._precedence", precedence)
+    roster.merge([Known(A), Known(B), Known(C, LEAVING, 1), Known(D)])
+    assert roster.get_mark("c") == LEAVING
+    assert {call.args[0].info for call in precedence.call_args_list} == {C}
 
 
 @pytest.mark.parametrize("other", [B, D])

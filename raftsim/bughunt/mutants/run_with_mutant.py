@@ -161,5 +161,5 @@ def _to_real_classes(copied: Any) -> Any:
     kind = type(copied)
     module = importlib.import_module(PACKAGE + kind.__module__[kind.__module__.index(".") :])
     return getattr(module, kind.__name__)(
-        **{field.name: _to_real_classes(getattr(copied, field.name)) for field in fields(copied)}
+        **{field.name: _to_real_classes(getattr(copied, field.name)) for field in fields(copied) if field.init}
     )

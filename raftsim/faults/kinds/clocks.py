@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, Protocol
 
@@ -43,6 +43,10 @@ class SkewClock(ClockFault):
         metadata=parameter(Number("rate", 1 / MAX_RATE, MAX_RATE, help="Run the clock at N times normal speed.")),
     )
     jump_s: float = field(default=0.0, metadata=parameter(Duration("jump", help="Move the clock forward.")))
+
+    @property
+    def scope(self) -> Hashable:
+        return "time" if self.rate is None else "rate"
 
     def inject(self, world: Clocks, earlier: Sequence[ClockFault], /) -> Effect:
         rate = _combined_rate([*earlier, self])

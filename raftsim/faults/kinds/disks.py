@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import errno
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf
 from random import Random
@@ -66,6 +66,10 @@ class DiskFault(ServerFault[_Disks_contra]):
     has_step = False
     in_background = False
     errors: ClassVar[tuple[int, ...]] = ()  # the `errno` values that it causes, for which a server may exit
+
+    @property
+    def scope(self) -> Hashable:
+        return self.name
 
     @classmethod
     def key(cls) -> str:

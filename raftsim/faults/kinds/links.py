@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import permutations
 from random import Random
@@ -135,6 +135,10 @@ class ClogLinks(LinkFault[Links]):
     for_s: float
     may_shorten: bool = False
 
+    @property
+    def scope(self) -> Hashable:
+        return frozenset(self.targets)
+
     def links(self, _names: Sequence[str], /) -> Collection[Link]:
         return self.targets
 
@@ -153,6 +157,10 @@ class LinkChange(LinkFault[Links]):
     name = "link changes"
 
     targets: frozenset[Link]
+
+    @property
+    def scope(self) -> Hashable:
+        return frozenset(self.targets), frozenset(self.properties())
 
     def links(self, _names: Sequence[str], /) -> Collection[Link]:
         return self.targets

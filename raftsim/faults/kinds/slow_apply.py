@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
@@ -24,6 +24,10 @@ class SlowApply(ServerFault[StateMachines]):
     in_background = False
 
     apply_s: float = field(metadata=parameter(Duration("apply", help="The time that each entry takes.")))
+
+    @property
+    def scope(self) -> Hashable:
+        return self.name
 
     def inject(self, world: StateMachines, _earlier: Sequence[SlowApply], /) -> Effect:
         return Effect(world.slow_apply(self.server, self.apply_s), "the server didn't apply any entries")

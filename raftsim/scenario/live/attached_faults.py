@@ -45,7 +45,7 @@ class AttachedFaults(LiveFaults):
                 table.forget(table.of(DiskFault, name))
             table.forget(table.of(ClockFault, name))
             if desired.dial.rate != 1:
-                table.rows.append(ActiveFault(SkewClock(name, desired.dial.rate)))
+                table.active.append(ActiveFault(SkewClock(name, desired.dial.rate)))
 
     def _adopt_cuts(self, names: Mapping[str, str]) -> None:
         by_ids = {link for desired in self._desired.values() for link in desired.cuts}
@@ -53,7 +53,8 @@ class AttachedFaults(LiveFaults):
         if cuts != self._cuts:
             self._cuts = cuts
             self.table.forget(self.table.of(Cut))
-            self.table.rows += [ActiveFault(CutLinks(frozenset(cuts)))] if cuts else []
+            if cuts:
+                self.table.active.append(ActiveFault(CutLinks(frozenset(cuts))))
 
     def _adopt_link_changes(self, names: Mapping[str, str]) -> None:
         if all(desired.models == self._models(name) for name, desired in self._desired.items()):
@@ -65,4 +66,5 @@ class AttachedFaults(LiveFaults):
                     changes[src, names[id]] = {field.name: getattr(model, field.name) for field in fields(NetworkModel)}
         self._changes = changes
         self.table.forget(self.table.of(LinkChange))
-        self.table.rows += [ActiveFault(ChangeLinks(frozenset({link}), values)) for link, values in changes.items()]
+        for link, values in changes.items():
+            self.table.active.append(ActiveFault(ChangeLinks(frozenset({link}), values)))

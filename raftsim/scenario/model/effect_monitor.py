@@ -9,6 +9,7 @@ from itertools import product
 from typing import Any, Final
 
 from raftsim.faults.fault import AnyFault, Effect, EffectCount
+from raftsim.faults.index import FaultIndex
 from raftsim.faults.kinds.links import Cut, Isolate, LinkChange, LinkFault
 from raftsim.faults.kinds.processes import Wipe
 from raftsim.faults.partition_shapes import Link
@@ -18,6 +19,7 @@ from raftsim.server.faults.link_model import CLOG, CUT, SENT, effects_of
 
 ReportEffect = Callable[[str, int, str], None]  # takes a fault's text, its effect count, and the reason if that's 0
 _Setting = tuple[Any, str]  # a link or a server, and the name of one of its settings
+_Rivals = tuple[type[AnyFault], str]  # the class and location of faults that can override each other
 
 _NOT_AFFECTED: Final = "no messages were affected"
 _NO_CHANGE: Final = Effect(lambda: 0, "it didn't change anything")
@@ -73,6 +75,11 @@ class _Owners:
         return owned
 
 
+def _rivals(fault: AnyFault) -> _Rivals:
+    kind: type[AnyFault] = LinkFault if isinstance(fault, LinkFault) else fault.family  # A cut overrides link changes.
+    return kind, fault.location
+
+
 def _cut_links(watches: Iterable[Watch], names: Sequence[str]) -> set[Link]:
     return {link for watch in watches if isinstance(watch.fault, Cut) for link in watch.fault.links(names)}
 
@@ -86,34 +93,34 @@ class EffectMonitor:
     """
 
     def __init__(self, target: Target, report: ReportEffect, *, faults_expire: bool = False) -> None:
-        self.watches: list[Watch] = []
+        self.watches: FaultIndex[Watch] = FaultIndex()
         self._target = target
         self._report = report
         self._faults_expire = faults_expire
-        self._owners: _Owners | None = None  # None if they have to be worked out from `watches` again
+        self._owners: dict[_Rivals, _Owners] = {}  # Missing ones have to be worked out from `watches` again.
 
     def of(self, kind: type[AnyFault], location: str = "") -> list[Watch]:
         """Return the watches for a class of faults, on one server or everywhere."""
-        return [
-            watch for watch in self.watches if isinstance(watch.fault, kind) and location in ("", watch.fault.location)
-        ]
+        return self.watches.of(kind, location)
 
     def watch(self, text: str, effect: Effect) -> Watch:
         """Monitor an effect that doesn't belong to a fault in the table."""
-        self.watches.append(Watch(text, effect))
-        return self.watches[-1]
+        watch = Watch(text, effect)
+        self.watches.append(watch)
+        return watch
 
     def inject(self, fault: AnyFault, text: str) -> ActiveFault:
         """Inject a fault and monitor it. See `FaultTable.inject`."""
         try:
             return self._inject(fault, text)
         except BaseException:
-            self._owners = None  # They may include this fault.
+            self._owners.pop(_rivals(fault), None)  # They may include this fault.
             raise
 
     def _inject(self, fault: AnyFault, text: str) -> ActiveFault:
         watch = Watch(text, _CERTAIN, fault, self._settings(fault))
-        owners = self._owners = self._owners or _Owners(self._target, self.watches)
+        rivals = _rivals(fault)
+        owners = self._owners[rivals] = self._owners.get(rivals) or _Owners(self._target, self.of(*rivals))
         before = owners.settings_by_owner()
         owners.add(watch)
         after = owners.settings_by_owner()
@@ -135,7 +142,8 @@ class EffectMonitor:
         for watch in list(watches):
             if watch in self.watches:
                 self.watches.remove(watch)
-                self._owners = None
+                if watch.fault is not None:
+                    self._owners.pop(_rivals(watch.fault), None)
                 watch.final_count = watch.count()
                 self._report(watch.text, watch.final_count, watch.effect.no_effect_reason)
 
@@ -145,7 +153,7 @@ class EffectMonitor:
         Such a cut is redundant, because steps always heal all links together. Isolating a server after all the others
         is an exception, because it also separates that server from any that join later.
         """
-        earlier = self.watches
+        earlier = self.of(Cut)
         if isinstance(cut, Isolate):
             earlier = [watch for watch in earlier if not isinstance(watch.fault, Isolate) or watch.fault == cut]
         links = cut.links(self._target.names)

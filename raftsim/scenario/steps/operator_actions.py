@@ -25,6 +25,7 @@ from raftsim.scenario.steps.response_matching import expand_body, expand_referen
 from raftsim.scenario.steps.run_context import Ended, RunContext, SavedState
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS
 from raftsim.scenario.steps.wait_for_leader import has_ready_leader, must_wait, wait_for_leader
+from raftsim.server.committed_configurations import votes_of
 from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
 RETRY_DELAY_S: Final = 0.5  # delay between attempts when `retry` is set
@@ -482,10 +483,12 @@ def current_membership(context: RunContext) -> Membership:
     view = context.view()
     ids = context.target.ids
     names = context.target.names
-    voters = frozenset(name for name in names if view.membership(ids[name]) == VOTER)
-    non_voters = frozenset(name for name in names if view.membership(ids[name]) == LEARNER)
+    configuration = view.configuration()
+    votes = {} if configuration is None else votes_of(configuration)
+    members = frozenset(name for name in names if ids[name] in votes)
+    voters = frozenset(name for name in members if votes[ids[name]])
     down = frozenset(name for name in names if not context.target.is_up(name))
-    return Membership(voters, non_voters, down)
+    return Membership(voters, members - voters, down)
 
 
 async def _change(

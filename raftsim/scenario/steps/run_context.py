@@ -68,7 +68,7 @@ class RunContext:
         self.effects = EffectMonitor(target, self.report_effect)
         self.background: list[Watch] = []  # the combined effect of the background faults, if there are any
         self._rngs: dict[str, Random] = {}
-        self.server_groups = ServerGroups(target.names, self.random_for("scenario"), self.fault_table.rows)
+        self.server_groups = ServerGroups(target.names, self.random_for("scenario"), self.fault_table.active)
         self.server_groups.zone_of = {name: target.zone_of(name) for name in target.names}
         self.batches = Batches()
         self.requests = RequestHistory(target.now)
@@ -157,8 +157,8 @@ class RunContext:
             for name in self.target.names[len(self.server_groups.names) :]:  # a web UI user may have added servers
                 self.joined(name)
             self._view = ObservedState(statuses, self._names_by_id, self.server_groups)
-            for name, status in statuses.items():
-                if status is not None and status is not previous.get(name):
+            for name, status in self._view.responding:
+                if status is not previous.get(name):
                     self._note_role(name, status["role"], status["term"])
                     self._note_members(name, status)
         for name, hold in self.holds.items():
