@@ -8,7 +8,7 @@ An agent imports its state machine from the `raftsim.machine` configuration key,
 (`acl_*.py`) and the replicated configurations (`*_config.py`). `continuity.py` and `lease_merge.py` carry indexes and
 leases across a restore. `locks.py` is a small example of a custom state machine. `packing.py` encodes MessagePack for
 commands, snapshots, and the log. `decoder.py` decodes network input within a memory limit, using `value_count.py`.
-`record_reader.py` does the same for snapshots.
+`record_reader.py` does the same for snapshots. `watches.py` finds the blocking queries that a change affects.
 
 `boundary.py` contains a custom state machine's failures, and `results.py` checks its results. `user_errors.py` and
 `differences.py` describe what went wrong. `plain_class.py` connects the classes of `raftsim.replicated`.

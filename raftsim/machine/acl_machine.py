@@ -16,6 +16,7 @@ from raftsim.machine.acl_policy import Rules
 from raftsim.machine.acl_records import MANAGEMENT, PREFIX, Policy, Table, Token, Views, digest, in_slices
 from raftsim.machine.acl_roles import is_object, role_names, roles, with_roles
 from raftsim.machine.base import Change, Listener, Machine, Slices
+from raftsim.machine.watches import Watches
 
 MAX_TOKENS: Final = 16_384
 MAX_POLICIES: Final = 1_024
@@ -60,8 +61,9 @@ class WithAcl:
     objects in the response.
     """
 
-    def __init__(self, machine: Machine) -> None:
+    def __init__(self, machine: Machine, watches: Watches | None = None) -> None:
         self._machine = machine
+        self._watches = watches or Watches()
         self._listener: Listener | None = None
         self._set_table(Table(), {})
 
@@ -104,9 +106,17 @@ class WithAcl:
         if not data.startswith(PREFIX):
             return self._machine.apply(index, data)
         kind, *fields = acl_commands.decode(data, committed=True)
+        self._watches.acl_changed()
         return _APPLY[kind](self, index, *fields)
 
     def query(self, query: tuple[Any, ...]) -> Any:
+        result = self._query_table(query)
+        if result is None:
+            return self._machine.query(query)
+        self._watches.acl_read()
+        return result
+
+    def _query_table(self, query: tuple[Any, ...]) -> dict[str, Any] | None:
         table = self._table
         match query:
             case ("acl", str(secret_digest)):
@@ -135,7 +145,7 @@ class WithAcl:
             case ("acl-policies",):
                 policies = [policy.view() for _, policy in sorted(table.policies.items())]
                 return {"policies": policies, "index": max(table.policies_index, 1)}
-        return self._machine.query(query)
+        return None
 
     def snapshot(self) -> Iterator[bytes]:
         return chain(acl_records.pack_table(self._copy_table()), self._machine.snapshot())

@@ -19,6 +19,7 @@ from typing import Any, Final
 
 from raftsim.machine.base import CONTINUITY_SINCE, InvalidRequest, LeaseKeeping, Machine, Slices, take_bytes
 from raftsim.machine.sessions import BOUND_REGISTER_PREFIX
+from raftsim.machine.watches import Watches
 
 PREFIX: Final = b"\xc1restore"
 MAX_INDEX: Final = 1 << 60  # the highest index for a restore; session IDs start above it (session_table.py)
@@ -33,9 +34,11 @@ class WithContinuity:
     """A `Machine` that adds `offset` to every log index. `keeper` is the inner state machine, if it can keep leases.
 
     `upgraded` is whether a command of peer protocol 9 has been applied, after which no member can be older.
+    `watches` is told whenever the whole state is replaced.
     """
 
-    def __init__(self, machine: Machine, keeper: LeaseKeeping | None) -> None:
+    def __init__(self, machine: Machine, keeper: LeaseKeeping | None, watches: Watches | None = None) -> None:
+        self.watches = watches or Watches()
         self.offset = 0
         self.upgraded = False
         self._machine = machine
@@ -83,6 +86,7 @@ class WithContinuity:
             numbers = start[len(PREFIX) : _HEADER_BYTES]
             pieces = [start[_HEADER_BYTES:]]
         yield from self._machine.restore(chain(pieces, rest))
+        self.watches.state_replaced()
         self.upgraded = upgraded
         self.offset = int.from_bytes(numbers[:_NUMBER_BYTES], "big")
         self._min_index = int.from_bytes(numbers[_NUMBER_BYTES : 2 * _NUMBER_BYTES], "big")
@@ -96,6 +100,7 @@ class WithContinuity:
         if self._keeper is not None:
             self._keeper.keep_leases(keep=min_index > 0, same_history=not other_history)
         yield from self._machine.replace(index + offset, state)
+        self.watches.state_replaced()
         self.offset = offset
 
 

@@ -16,6 +16,7 @@ from raftsim.machine.base import Slices
 from raftsim.machine.variable_records import Key, Variable
 from raftsim.machine.variable_types import VariableData
 from raftsim.machine.variable_validation import ANY_NAMESPACE
+from raftsim.machine.watches import Watches
 
 T = TypeVar("T")
 
@@ -49,7 +50,10 @@ class Place:
 
 
 class VariableTable:
+    """Every read and every change is reported to `watches`."""
+
     def __init__(self) -> None:
+        self.watches = Watches()
         self._blocks: list[Block] = []  # sorted by key
         self._places: list[Place] = []  # one per block
         self._place_of: dict[Key, Place] = {}
@@ -60,16 +64,18 @@ class VariableTable:
 
     def __iter__(self) -> Iterator[Variable]:
         """Iterate over the variables in sorted order, as they were at the time of the call."""
-        blocks = self._blocks_for_reader()
+        blocks = self._blocks_for_reader(ANY_NAMESPACE, "")
         return (block.variables[key] for block in blocks for key in block.keys)
 
     def get(self, key: Key) -> Variable | None:
+        self.watches.variable_read(key)
         place = self._place_of.get(key)
         return None if place is None else self._blocks[place.number].variables[key]
 
     def put(self, variable: Variable) -> None:
         """Add a variable, or replace the existing variable with the same name."""
         key = (variable.namespace, variable.path)
+        self.watches.variable_changed(key)
         place = self._place_of.get(key)
         if place is None:
             self._add(key, variable)
@@ -88,11 +94,13 @@ class VariableTable:
         old = variables[key]
         if old.lock is not None:
             return False
+        self.watches.variable_changed(key)
         variables[key] = Variable(old.namespace, old.path, items, old.create_index, old.create_time, index, time_ns)
         return True
 
     def remove(self, key: Key) -> None:
         """Remove the variable with this name, which must exist."""
+        self.watches.variable_changed(key)
         place = self._place_of.pop(key)
         block = self._writable(place)
         del block.variables[key]
@@ -111,10 +119,11 @@ class VariableTable:
             self._insert(len(self._blocks), Block(list(part), part, 0))
 
     def listed(self, namespace: str, prefix: str) -> VariableList:
-        return VariableList(self._blocks_for_reader(), namespace, prefix)
+        return VariableList(self._blocks_for_reader(namespace, prefix), namespace, prefix)
 
-    def _blocks_for_reader(self) -> list[Block]:
-        """Return the current blocks for a new reader."""
+    def _blocks_for_reader(self, namespace: str, prefix: str) -> list[Block]:
+        """Return the current blocks for a new reader of this prefix."""
+        self.watches.prefix_read(namespace, prefix)
         self._readers += 1
         return self._blocks.copy()
 

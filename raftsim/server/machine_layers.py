@@ -29,7 +29,8 @@ from raftsim.machine.base import (
 from raftsim.machine.boundary import Boundary, OnError
 from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.sessions import Sessions
-from raftsim.machine.standard import is_standard
+from raftsim.machine.standard import is_standard, report_to
+from raftsim.machine.watches import Watches
 from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.server.rolling_upgrades import OldProtocolMachine
 
@@ -62,8 +63,10 @@ class MachineLayers:
         if self.boundary is not None and decoding_ahead(machine) is not None:
             self.decode_ahead = self.boundary.decode_ahead
         self.autopilot = WithAutopilot(machine if self.boundary is None else self.boundary)
-        self.acl = WithAcl(self.autopilot)
+        watches = Watches()
+        report_to(machine, watches)
+        self.acl = WithAcl(self.autopilot, watches)
         if listener is not None:
             self.acl.listen(listener)
         versioned: Machine = OldProtocolMachine(self.acl, self.locks, peer_protocol) if is_old else self.acl
-        self.continuity = WithContinuity(versioned, lease_keeping(machine))
+        self.continuity = WithContinuity(versioned, lease_keeping(machine), watches)

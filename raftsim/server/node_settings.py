@@ -24,8 +24,8 @@ class NodeSettings:
     # A message that carries a command must fit in one frame (network/wire/frames.py).
     max_command_bytes: int = (32 << 20) - (16 << 10)
     max_pending_requests: int = 10_000  # Maximum number of pending requests. Further requests are refused as busy.
-    # Maximum number of pending blocking queries. They have a separate limit because each is reevaluated after every
-    # apply.
+    # Maximum number of pending blocking queries. They have a separate limit because a single write may wake all of
+    # them.
     max_blocking_queries: int = 1024
     max_query_wait_s: float = 600.0  # the longest that a blocking query can wait
     autopilot: bool = False  # whether a leader promotes stable servers and removes dead ones

@@ -6,6 +6,7 @@ from typing import Final
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions import promises
+from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.variables import Variables
 from raftsim.raft.raft import Raft
 from raftsim.server.change_events import Events
@@ -169,12 +170,11 @@ def peers_listed_unconfirmed() -> None:
 def watch_misses_snapshot() -> None:
     """A follower that installs a snapshot doesn't reevaluate its blocking queries.
 
-    Their clients miss the change until the next entry is applied, or until their wait expires.
+    Their clients miss the change until the variable changes again, or until their wait expires.
 
     Source: Nomad's blocking queries (a restore abandons the state store, which wakes every watcher)
     """
-    is_from_snapshot = "self._raft.snapshot and self._raft.snapshot.index == applied"
-    edit(ReadRequests, "settle", ("and advanced:", f"and advanced and not ({is_from_snapshot}):"))
+    edit(WithContinuity, "restore", ("self.watches.state_replaced()", "pass"))
 
 
 @with_reproducer(promises.watcher_behind_snapshot)

@@ -83,11 +83,12 @@ async def _event_lines(
             if heartbeat.due():
                 yield HEARTBEAT
             elif not batches:
-                await heartbeat.wait(wakeup)
+                await heartbeat.wait(wakeup, permissions.until_expiry_s())
     except Gap:
         return
     finally:
         follower.leave()
+        permissions.close()
 
 
 def _lines(batches: list[Batch], access: Access) -> Slices[bytes]:

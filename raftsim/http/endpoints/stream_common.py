@@ -5,12 +5,16 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
+from math import inf
+from typing import Final
 
 from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.acl_machine import POLICIES, ROLES, TOKENS
 from raftsim.machine.acl_permissions import Access
 from raftsim.machine.acl_roles import role_ids
 from raftsim.server.change_events import ANY, EventFilter
+
+_MIN_WAIT_S: Final = 0.01  # The loop's clock may not advance in a shorter wait.
 
 
 class Heartbeat:
@@ -29,10 +33,10 @@ class Heartbeat:
         self._next_s = now_s + self._interval_s
         return True
 
-    async def wait(self, wakeup: asyncio.Event) -> None:
-        """Wait until `wakeup` is set or the next heartbeat is due."""
+    async def wait(self, wakeup: asyncio.Event, timeout_s: float = inf) -> None:
+        """Wait until `wakeup` is set, the next heartbeat is due, or `timeout_s` has passed."""
         with suppress(TimeoutError):
-            async with asyncio.timeout_at(self._next_s):
+            async with asyncio.timeout_at(min(self._next_s, self._clock() + timeout_s)):
                 await wakeup.wait()
 
 
@@ -57,6 +61,11 @@ class PermissionWatcher:
         """
         changed = any(batch.index > self._access.as_of for batch in self._follower.take())
         return changed or 0 < self._access.expires_ns <= self._wall_ns()
+
+    def until_expiry_s(self) -> float:
+        """Return how long to wait for the token to expire, which no change announces."""
+        expires_ns = self._access.expires_ns
+        return max((expires_ns - self._wall_ns()) / 1e9, _MIN_WAIT_S) if expires_ns else inf
 
     def close(self) -> None:
         """Stop watching for changes."""

@@ -30,7 +30,7 @@ class _Stream:
         try:
             indexes = [batch.index for batch in self._subscriber.take()]
         except Gap:
-            self._subscriber = self.events.follow(_VARIABLES, 0, self._read)
+            self._resubscribe(0)
             self.index, self._changes = None, 0
             return
         for index in indexes:
@@ -41,8 +41,12 @@ class _Stream:
             elif previous is not None and self._changes % _CHANGES_PER_CONNECTION == 0:
                 self._reconnect(previous, index)
 
+    def _resubscribe(self, index: int) -> None:
+        self._subscriber.leave()
+        self._subscriber = self.events.follow(_VARIABLES, index, self._read)
+
     def _reconnect(self, previous: int, latest: int) -> None:
-        self._subscriber = self.events.follow(_VARIABLES, previous, self._read)
+        self._resubscribe(previous)
         if (indexes := [batch.index for batch in self._subscriber.take()]) != [previous, latest]:
             self.problem = f"resumed a stream at index {previous} with the changes {indexes}, not {[previous, latest]}"
 

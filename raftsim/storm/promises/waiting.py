@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf
-from typing import Final
+from typing import Any, Final
 
 from raftsim.machine.sessions import REGISTER_PREFIX
 from raftsim.raft.roles import LEADER
@@ -39,6 +39,7 @@ class _Watch:
 
     deadline: float  # by the server's clock
     applied_index: int = -1  # when the query was last repeated
+    result: dict[str, Any] | None = None  # from that time
 
 
 class Waiting(Promises):
@@ -98,7 +99,10 @@ class Waiting(Promises):
             self._report(WATCHES, received.server, f"kept a blocking query beyond its wait of {query.wait_s:g} s")
         if watch.applied_index != node.applied_index and node.layers.is_standard:  # A custom query may have effects.
             watch.applied_index = node.applied_index
-            if (index := node.continuity.query(query.query)["index"]) > query.after:
+            earlier, result = watch.result, node.continuity.query(query.query)
+            watch.result = result
+            assert query.after is not None
+            if (index := result["index"]) > query.after and _has_changed(earlier, result, query.after):
                 problem = f"didn't wake a query that was waiting for a change after index {query.after}"
                 self._report(WATCHES, received.server, f"{problem}, although it has the change at index {index}")
 
@@ -122,3 +126,17 @@ class Waiting(Promises):
         if size + len(command.data) <= limit:
             problem = f"refused a {len(command.data)}-byte command as busy"
             self._report(PROMPT_RESPONSES, received.server, f"{problem}, with {size} of {limit} bytes uncommitted")
+
+
+def _has_changed(earlier: dict[str, Any] | None, result: dict[str, Any], after: int) -> bool:
+    """Return whether a result with a later index has news. A write to another variable can also raise its index."""
+    if "variables" in result:
+        variables = result["variables"]
+    elif "variable" in result:
+        variables = [result["variable"]] if result["variable"] else []
+    else:
+        return True
+    if any(variable["ModifyIndex"] > after for variable in variables):
+        return True
+    # That leaves deletions. If the earlier result was older than the client's, the client may have seen them.
+    return earlier is not None and earlier["index"] >= after and {**earlier, "index": result["index"]} != result

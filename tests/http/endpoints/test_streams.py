@@ -154,11 +154,22 @@ async def test_idle_stream_sends_heartbeats(server: HttpServer, monkeypatch: pyt
         assert [await lines(client) for _ in range(3)] == [[{}], [{}], [{}]]
 
 
+async def test_idle_stream_ends_when_its_token_expires(agent: FakeAgent, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(event_stream, "HEARTBEAT_S", 3600)
+    times = [NOW_NS]
+    monkeypatch.setattr(agent, "wall_ns", lambda: times[-1])
+    body = follow_events(agent, Access(expires_ns=NOW_NS + 1)).chunks
+    assert await anext(body) == b"{}\n"
+    asyncio.get_running_loop().call_soon(times.append, NOW_NS + 1)
+    assert await asyncio.wait_for(anext(body, None), 60) is None
+    assert not agent.events._subscribers
+
+
 async def test_disconnected_subscriber_is_removed(server: HttpServer, agent: FakeAgent) -> None:
     async with streamed(server, EVENTS) as (_, client):
         await lines(client)
-        assert len(agent.events._wake_callbacks) == 1
-    await eventually(lambda: not agent.events._wake_callbacks)
+        assert agent.events._subscribers
+    await eventually(lambda: not agent.events._subscribers)
 
 
 async def test_monitor_sends_json_frames(server: HttpServer, agent: FakeAgent) -> None:
