@@ -22,6 +22,7 @@ T = TypeVar("T")
 
 BLOCK: Final = 256  # maximum variables per block
 MAX_CACHED_RESULTS: Final = 4  # cached results per block; the oldest is evicted first
+MAX_COMPARED_PARTS: Final = 32  # bounds the work of `is_unchanged`, which doesn't run in slices
 _LAST: Final = "\U0010ffff"  # sorts after every character in a name
 
 
@@ -176,6 +177,10 @@ class Part:
         variables = self._block.variables
         return [variables[key].metadata() for key in self._block.keys[self._first : self._end]]
 
+    def modified_after(self, index: int) -> bool:
+        variables = self._block.variables
+        return any(variables[key].modify_index > index for key in self._block.keys[self._first : self._end])
+
     def result(self, key: object) -> Any:
         """Return the value that `keep` cached for this part of the block under `key`, or None."""
         return self._block.results.get((self._first, self._end, key))
@@ -226,6 +231,18 @@ class VariableList:  # noqa: PLW1641 - a list has no hash
             while (namespace := self._namespace_from(next_key)) is not None:
                 yield from self._between(start, (namespace, prefix), (namespace, prefix + _LAST))
                 next_key = (namespace + "\0", "")
+
+    def is_unchanged(self, index: int, length: int) -> bool:
+        """Return whether this list is known to equal the one that had `length` variables at `index`.
+
+        A new or updated variable has a later index. Without one, a deletion has made the list shorter.
+        """
+        count = 0
+        for number, part in enumerate(self.parts()):
+            if number == MAX_COMPARED_PARTS or part.modified_after(index):
+                return False
+            count += len(part)
+        return count == length
 
     def namespaces(self) -> Iterator[str]:
         """Yield every namespace that contains variables, in order, regardless of this list's filters."""

@@ -12,12 +12,14 @@ import pytest
 from raftsim.client import Client, ClientError, Put, Refused, Unknown
 from raftsim.client.server_choice import Connections
 from raftsim.client.session import WINDOW, ClientSession
+from raftsim.client.settings import ClientSettings
 from raftsim.machine.session_table import Limits
 from raftsim.machine.sessions import FORGOTTEN, UNKNOWN_SESSION
 from raftsim.network.wire.client_protocol import ClientRejection, ClientRequest, Welcome, encode_hello
 from raftsim.network.wire.frames import frame
 from raftsim.server.requests import (
     BUSY,
+    INVALID,
     LEADERSHIP_LOST,
     NO_LEADER,
     NOT_READY,
@@ -25,6 +27,7 @@ from raftsim.server.requests import (
     REFUSED,
     STOPPED,
     TIMED_OUT,
+    TOO_LARGE,
     UNKNOWN,
     UNREACHABLE,
     Command,
@@ -172,7 +175,7 @@ async def test_watch_reports_no_false_deletions_on_lagging_server(monkeypatch: p
             for path, index in (("x", 5), ("y", 8))
             if index <= applied
         }
-        if query[0] == "list":
+        if query[0] != "get":
             return {"variables": [*stored.values()], "index": 8 if "y" in stored else 5}
         return {"variable": stored.get(query[2]), "index": stored[query[2]]["ModifyIndex"] if query[2] in stored else 0}
 
@@ -186,6 +189,38 @@ async def test_watch_reports_no_false_deletions_on_lagging_server(monkeypatch: p
             assert isinstance(change, Put), change
             yielded.append(change.variable.path)
     assert yielded == ["x", "y"]
+
+
+async def watch_requests(monkeypatch: pytest.MonkeyPatch, *outcomes: Outcome | tuple[Outcome, str]) -> list[Query]:
+    """Return the requests of a watch that gets these outcomes. A tuple also has the responding server's history."""
+    replies, asked = iter(outcomes), []
+
+    async def send(_connections, request, _history):
+        asked.append(request)
+        reply = next(replies, Outcome(REFUSED, reason=TOO_LARGE))
+        return reply if isinstance(reply, tuple) else (reply, "history")
+
+    monkeypatch.setattr(Connections, "send", send)
+    with pytest.raises(Refused, match=TOO_LARGE):
+        await anext(Client(["127.0.0.1:1"], session=False).watch("app/"))
+    return asked
+
+
+@pytest.mark.parametrize(
+    "reply",
+    [Outcome(REFUSED, reason=INVALID, detail="unknown query"), (Outcome(OK, {"variables": [], "index": 5}), "other")],
+    ids=["earlier release", "same index in another history"],
+)
+async def test_watch_falls_back_to_a_plain_list(monkeypatch: pytest.MonkeyPatch, reply) -> None:
+    _, since, plain = await watch_requests(monkeypatch, Outcome(OK, {"variables": [], "index": 5}), reply)
+    assert (since.query, since.after) == (("list-since", "default", "app/", 5, 0), 5)
+    assert (plain.query, plain.after) == (("list", "default", "app/"), 5)
+
+
+async def test_watch_waits_briefly_for_a_server_to_reach_an_unrelated_write(monkeypatch: pytest.MonkeyPatch) -> None:
+    listed = Outcome(OK, {"variables": [{"Namespace": "default", "Path": "app/x", "ModifyIndex": 5}], "index": 5})
+    *_, request = await watch_requests(monkeypatch, listed, Outcome(OK, {"variable": None, "index": 9}))
+    assert (request.after, request.wait_s) == (8, ClientSettings().probe_interval_s)
 
 
 async def test_watch_ignores_a_listing_that_is_older_than_a_yielded_change() -> None:

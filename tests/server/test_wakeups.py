@@ -9,6 +9,7 @@ import pytest
 from raftsim.machine.acl_commands import delete_policies_command
 from raftsim.machine.sessions import Sessions, register_command
 from raftsim.machine.variable_commands import delete_command, put_command
+from raftsim.machine.variable_table import MAX_COMPARED_PARTS
 from raftsim.machine.variables import TOPIC, Variables
 from raftsim.server.change_events import ANY, MAX_BATCHES, EventFilter
 from tests.server.watched_cluster import Stream, WatchedCluster, events_of
@@ -120,6 +121,26 @@ def test_query_that_is_ahead_of_its_server_returns_when_the_server_passes_its_in
     assert not outcomes
     cluster.write(put("other"))
     assert outcomes[0].value["index"] == index + 3
+
+
+def test_watch_starts_to_wait_although_other_variables_changed_since_its_list():
+    cluster = WatchedCluster()
+    index = cluster.write(put("watched"))["index"]
+    cluster.write(put("busy"))
+    assert cluster.block(("list", "default", "watched"), after=index)  # as in Nomad
+    outcomes = cluster.block(("list-since", "default", "watched", index, 1), after=index)
+    cluster.write(put("busy"))
+    assert not outcomes
+    deleted = cluster.write(delete_command("default", "watched", None))["index"]
+    assert outcomes[0].value == {"variables": [], "index": deleted}
+
+
+def test_list_with_too_many_parts_counts_as_changed():
+    variables = Variables()
+    for index in range(2, MAX_COMPARED_PARTS + 3):
+        variables.apply(index, put_command(f"team-{index}", "busy", {"key": "value"}, None, 0))
+    assert variables.query(("list-since", "team-2", "idle", 2, 0))["index"] == 2
+    assert variables.query(("list-since", "*", "idle", 2, 0))["index"] == index
 
 
 def test_idle_stream_outlasts_the_buffer():

@@ -23,7 +23,7 @@ from raftsim.machine.variable_commands import (
     put_locked_command,
     release_command,
 )
-from raftsim.machine.variable_table import VariableTable
+from raftsim.machine.variable_table import Part, VariableList, VariableTable
 from raftsim.machine.variables import TOPIC
 from raftsim.machine.watches import Watches
 from raftsim.server import change_events, lock_expiry
@@ -47,6 +47,7 @@ def uuid(number):
 QUERIES = [
     *[("get", namespace, path) for namespace in NAMESPACES for path in PATHS],
     *[("list", namespace, prefix) for namespace in (*NAMESPACES, "*") for prefix in ("", "a/", "a/b", "b")],
+    *[("list-since", namespace, prefix) for namespace in ("default", "*") for prefix in ("", "a/")],
     ("acl", digest(uuid(100))),
     ("acl-token", uuid(0)),
     ("acl-tokens",),
@@ -224,6 +225,7 @@ def _small_limits(monkeypatch):
 def waking_everything(seed):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Watches, "run", lambda _, read, query: (read(query), {watches._UNKNOWN}))
+        patch.setattr(VariableList, "is_unchanged", lambda *_: False)
         run = Run(seed)
     return run.seen, run.cluster.evaluations.total()
 
@@ -263,6 +265,8 @@ BREAKS = {
     "wildcard": (Watches, "variable_changed", "ANY_NAMESPACE", "namespace"),
     "prefix that is a whole path": (Watches, "variable_changed", "length <= len(path)", "length < len(path)"),
     "prefixes of equal length": (Watches, "_count_prefix", "if count:", "if change > 0:"),
+    "deletion since a list": (VariableList, "is_unchanged", "count == length", "True"),
+    "update since a list": (Part, "modified_after", "> index", "> index + 1"),
     "unknown query": (Watches, "applied", "self._wake_scope(_UNKNOWN)", "pass"),
     "ACL change": (WithAcl, "apply", "self._watches.acl_changed()", "pass"),
     "snapshot": (WithContinuity, "restore", "self.watches.state_replaced()", "pass"),

@@ -99,15 +99,19 @@ class Watcher:
         self.query = query
         self.station = station
         self._cluster = cluster
-        self._accept(station.node.continuity.query(query))
+        self._accept(station.node.continuity.query(("list", *query[1:]) if query[0] == "list-since" else query))
 
     def _accept(self, result):
         self._index = result["index"]
         lists = {name: list(result[name]) for name in ("variables", "tokens") if name in result}
         self.data = {**result, **lists}
-        if self.query[0] in ("get", "list"):
+        if self.query[0] in ("get", "list", "list-since"):
             del self.data["index"]
-        self._outcomes = self._cluster.block(self.query, self.station, self._index)
+        self._block()
+
+    def _block(self):
+        earlier = (self._index, len(self.data["variables"])) if self.query[0] == "list-since" else ()
+        self._outcomes = self._cluster.block((*self.query, *earlier), self.station, self._index)
 
     def read(self):
         """Take the response if there is one, and wait again."""
@@ -119,7 +123,7 @@ class Watcher:
     def move(self, station):
         self.station.node.clients_gone([self._outcomes.append])
         self.station = station
-        self._outcomes = self._cluster.block(self.query, station, self._index)
+        self._block()
 
 
 class Stream:
