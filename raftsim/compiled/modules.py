@@ -100,6 +100,7 @@ _RARELY_USED: Final = {
     "sim/reference_machine.py",
     "sim/server_identities.py",
     "sim/simulated_file_system.py",
+    "sim/skipped_snapshots.py",
     "sim/state_audit.py",
 }
 _NOT_COMPILED: Final = {

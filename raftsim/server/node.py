@@ -13,7 +13,7 @@ from collections.abc import Callable, Collection
 from random import Random
 from typing import Final
 
-from raftsim.machine.base import Listener, Machine
+from raftsim.machine.base import Listener, Machine, snapshot_spacing
 from raftsim.machine.boundary import OnError
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
@@ -125,7 +125,9 @@ class Node:
         decode_ahead = self.layers.decode_ahead
         self.entry_decoding = None if decode_ahead is None else EntryDecoding(decode_ahead)
         self.snapshot_restore = SnapshotRestore(self.continuity, disk)
-        self.compaction = Compaction(raft, self.continuity, self.restore_buffer, disk, node_settings)
+        self.compaction = Compaction(
+            raft, self.continuity, self.restore_buffer, disk, node_settings, snapshot_spacing(machine)
+        )
 
         # The members
         detector = self.failure_detector = FailureDetector(info, raft, Roster(info))

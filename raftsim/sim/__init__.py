@@ -16,8 +16,8 @@
 - `simulated_file_system.py`: paths and locks on top of `simulated_files.py`, for all of an agent's files
 - `clients.py`: clients that retry requests and record a history. They also work with live servers.
 - `workload.py`: the operations that those clients perform
-- `reference_machine.py`: the checker for custom state machines, with `state_audit.py`, `hash_seed_check.py`, and
-  `machine_history.py`
+- `reference_machine.py`: the checker for custom state machines, with `state_audit.py`, `hash_seed_check.py`,
+  `skipped_snapshots.py`, and `machine_history.py`
 - `versions.py` and `version_pair.py`: servers that run two versions of a replicated class
 - `sample_requests.py`: the requests that clients send to a custom state machine
 

@@ -25,14 +25,15 @@ from raftsim.machine.base import (
     run_to_completion,
     snapshot_check,
 )
-from raftsim.machine.differences import fingerprint_difference, fingerprint_or_none, result_text, state_difference
+from raftsim.machine.differences import result_text, state_difference
 from raftsim.machine.plain_class import adapter_in
 from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
 from raftsim.server.requests import BAD_RESULT, OK, Command
 from raftsim.sim.hash_seed_check import NOT_REPLAYED, hash_seed_dependence
 from raftsim.sim.machine_history import History, Replacement, describe_request, perform, unwrap_result
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
-from raftsim.sim.state_audit import StateAudit, state_or_none
+from raftsim.sim.skipped_snapshots import Replay, Replica, reload
+from raftsim.sim.state_audit import Fingerprint, StateAudit, state_or_none
 from raftsim.sim.versions import Versions
 from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.events import REQUEST, Event
@@ -65,6 +66,12 @@ class Reference:
         self._skipped_replay = ""
         self.versions = None if new_previous is None else Versions(new_previous, new_machine, self._fail, self.refusals)
         self._audit = StateAudit(self._machine, new_machine)
+        self._adapter = adapter_in(self._machine)
+        self._adaptive_threshold = 0  # see `adapt_snapshots`
+        self._has_skipped_snapshots = False
+        self._servers: dict[str, ComparedMachine] = {}
+        self._compared_indexes: dict[str, int] = {}  # by server, at its last comparison with a replay
+        self._max_in_flight = 0  # client commands
         self._replayed_index = 0
         self._report = report
         self._work: dict[int, bytes | Replacement] = {}  # keyed by index, in order
@@ -77,7 +84,9 @@ class Reference:
     def compared(self, name: str) -> Machine:
         """Create a state machine for server `name` whose results are checked against the reference."""
         machine = self._new_machine()
-        compared = ComparedMachine(machine, self, name)
+        self.check_final_states([name])
+        self._compared_indexes.pop(name, None)
+        compared = self._servers[name] = ComparedMachine(machine, self, name)
         return compared if self.versions is None else self.versions.machine_for(name, machine, compared)
 
     def users_object(self) -> Any:
@@ -94,23 +103,65 @@ class Reference:
             notes["rejection"] = self._audit.harmless_loss
         if self._audit.skipped:
             notes[LARGE_STATE] = "the state grew large, so only some requests were followed by a snapshot comparison"
+        if self._has_skipped_snapshots:
+            notes[LARGE_STATE] = "the state grew large, so the servers took fewer snapshots and compared it less often"
         return notes
+
+    def adapt_snapshots(self, threshold_entries: int) -> None:
+        """Let servers with this threshold skip most snapshots of a large plain class, unless they run two versions.
+
+        `check_final_states` and `missed_snapshot` then find the bugs that those snapshots would have revealed.
+        """
+        if self.versions is None:
+            self._adaptive_threshold = threshold_entries
+
+    def snapshot_interval(self) -> int:
+        """See `machine.base.snapshot_spacing`."""
+        interval = self._audit.interval() if self._adaptive_threshold and not self._ended else 0
+        self._has_skipped_snapshots |= interval > self._adaptive_threshold
+        return interval
+
+    def missed_snapshot(self, index: int, *, is_first: bool) -> bool:
+        """Return whether a server that applies `index` now would have restored one of the skipped snapshots instead.
+
+        `is_first` means that it has just started. A healthy follower also trails by up to two batches of commands.
+        """
+        usual_lag = 0 if is_first else 2 * self._max_in_flight
+        return self.index - index >= self._adaptive_threshold + usual_lag and self.snapshot_interval() > 0
+
+    def check_final_states(self, names: Iterable[str] | None = None) -> None:
+        """Make up for skipped snapshots. Call this before the run ends, or these servers discard their states."""
+        if self._ended or not self._has_skipped_snapshots:
+            return
+        servers = [self._servers[name].replica() for name in names or self._servers if name in self._servers]
+        replicas = [each for each in servers if each.applied not in (0, self._compared_indexes.get(each.name))]
+        self._compared_indexes |= {each.name: each.applied for each in replicas}
+        if replicas and (problem := Replay(self._new_machine, self._work).first_problem(replicas)):
+            self._fail(*problem)
+
+    def reload(self, name: str, machine: Machine) -> None:
+        """Restore a server's state machine from its own snapshot."""
+        if (error := reload(machine)) is not None:
+            self.check_final_states([name])  # This finds the command that caused it.
+            self._fail(name, f"the state on {name} can't be saved and restored: {describe_error(error)}", error)
 
     def end(self) -> None:
         """Stop comparing results. After recovery from quorum loss, an index may hold a different command."""
+        self.check_final_states()
         self._ended = True
 
     def applied(self, name: str, index: int, data: bytes, result: Any, *, restored: bool) -> None:
         """Check a server's result for the command at `index`. `restored` is true if its state came from a snapshot."""
         if self._ended:
             return
+        actual = unwrap_result(data, plain_answer(result))
         if index > self.index:
-            expected = self._results[index] = self._audit.apply(index, data)
+            is_accepted = self._adapter is not None and not self._adapter.is_rejection(actual)
+            expected = self._results[index] = self._audit.apply(index, data, is_accepted=is_accepted)
             self._known_results.add((data, repr(expected)))
             self._work[index] = data
             self.index = index
         if index in self._results:
-            actual = unwrap_result(data, plain_answer(result))
             expected = unwrap_result(data, self._results[index])
             if not self._is_from_previous_version(data, actual):
                 self._compare(name, data, f"at index {index}", actual, expected, restored=restored)
@@ -136,15 +187,14 @@ class Reference:
                 moment = f"after {describe_request(machine, data)} at index {index}"
                 self._fail(name, f"{invariant} failed on {name} {moment}: {describe_error(error)}", error)
 
-    def run_query(self, name: str, machine: Machine, query: tuple[Any, ...]) -> Any:
+    def run_query(self, name: str, machine: Machine, fingerprint: Fingerprint, query: tuple[Any, ...]) -> Any:
         """Run a query on a server's state machine, and check that the state stays the same, even if it raises."""
-        adapter = adapter_in(machine)
-        before = self._audit.sample_state(machine) if adapter is None else fingerprint_or_none(adapter)
+        before = self._audit.sample_state(machine) if self._adapter is None else fingerprint.current()
         try:
             return machine.query(query)
         finally:
-            if adapter is not None:
-                difference = fingerprint_difference(adapter, fingerprint_or_none(adapter), before)
+            if self._adapter is not None:
+                difference = fingerprint.change_since(before)
             elif before is not None and (after := state_or_none(machine)) is not None and after != before:
                 difference = state_difference(machine, after, before)
             else:
@@ -228,6 +278,7 @@ class Reference:
         if event.kind == REQUEST:
             if isinstance(subject, Command):
                 self._client_commands[event.node, number] = subject.data
+                self._max_in_flight = max(self._max_in_flight, len(self._client_commands))
             return
         data = self._client_commands.pop((event.node, number), None)
         if data is None or subject.kind != OK or subject.reason == BAD_RESULT or self._ended:
@@ -287,14 +338,21 @@ class ComparedMachine:
         self.check_class_snapshot = snapshot_check(machine)
         self.read_back = read_back_check(machine)
         self.decode_ahead = decoding_ahead(machine)
+        self.snapshot_interval: Callable[[], int] = reference.snapshot_interval
         self._leasing = leasing(machine)
+        self._fingerprint = Fingerprint(adapter_in(machine))
         self._reference = reference
         self._name = name
         self._index = 0  # the index of the last applied command, or 0 if a snapshot has been restored since
         self._restored = False
+        self._restored_before = 0  # see `Replica`
+        self._reload_index = 0  # the index of a skipped snapshot that this server has yet to reach, or 0
         self._needs_query = False  # whether the restored state has yet to be queried
         self._keeps_leases = False
         self._restores_same_history = False
+
+    def replica(self) -> Replica:
+        return Replica(self._name, self._machine, self._index, self._restored_before)
 
     def listen(self, listener: Listener) -> None:
         """See `EventSource`."""
@@ -317,9 +375,14 @@ class ComparedMachine:
             raise
 
     def apply(self, index: int, data: bytes) -> Any:
+        self._fingerprint.expire()
         result = self._machine.apply(index, data)
-        self._index = index
+        is_first, self._index = self._index == 0, index
+        if is_first and self._restored:
+            self._restored_before = index
         self._reference.applied(self._name, index, data, result, restored=self._restored)
+        if not self._reload_index and self._reference.missed_snapshot(index, is_first=is_first):
+            self._reload_index = self._reference.index
         if self._needs_query and index == self._reference.index:
             self._needs_query = False
             for query in self._reference.samples.queries:
@@ -327,6 +390,10 @@ class ComparedMachine:
                     with suppress(*USER_ERRORS):  # A failed query doesn't stop a server.
                         self._compared_query(query)
         self._reference.check_state(self._name, self._machine, index, data, restored=self._restored)
+        if 0 < self._reload_index <= index:
+            self._reference.reload(self._name, self._machine)
+            self._note_restore()
+            self._restored_before = index + 1
         return result
 
     def query(self, query: tuple[Any, ...]) -> Any:
@@ -339,7 +406,7 @@ class ComparedMachine:
     def _compared_query(self, query: tuple[Any, ...]) -> Any:
         is_current = 0 < self._index == self._reference.index
         try:
-            result = self._reference.run_query(self._name, self._machine, query)
+            result = self._reference.run_query(self._name, self._machine, self._fingerprint, query)
         except USER_ERRORS as error:
             if is_current:
                 self._reference.query_failed(self._name, query, error, restored=self._restored)
@@ -352,14 +419,23 @@ class ComparedMachine:
         return self._reference.take_snapshot(self._name, self._machine)
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
+        self._reference.check_final_states([self._name])
         yield from require_slices("restore", self._machine.restore, state)
         self._index = 0
+        self._note_restore()
+
+    def _note_restore(self) -> None:
+        self._fingerprint.expire()
+        self._reload_index = 0
         self._restored = True
         self._needs_query = True
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
         replacement = Replacement(list(state), self._keeps_leases, self._restores_same_history)
+        self._reference.check_final_states([self._name])
         yield from replacement.apply_to(self._machine, index)
+        self._fingerprint.expire()
         self._reference.replaced(index, replacement)
         self._index = index
+        self._restored_before = 0
         self._restored = False

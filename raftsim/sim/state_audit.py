@@ -1,6 +1,7 @@
 """Checks of a custom state machine's state, which find a bug at the request that causes it.
 
-A plain class's fingerprint shows after every request whether its state has changed. The other checks take a snapshot.
+A plain class's fingerprint shows whether a query or a rejected command has changed its state. That check runs every
+time, even on a large state, because a later command could overwrite the change. The other checks take a snapshot.
 To keep their cost linear, a run has a budget of bytes that grows with every request. A small state gets them every
 time, and a large one at intervals.
 """
@@ -19,14 +20,17 @@ from raftsim.machine.differences import (
     state_of,
     type_difference,
 )
-from raftsim.machine.plain_class import Loss, adapter_in, without_sessions
+from raftsim.machine.plain_class import Adapter, Loss, adapter_in, without_sessions
 from raftsim.machine.user_errors import USER_ERRORS, MachineError, describe_error
+from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.machine_history import describe_request, unwrap_result
 from raftsim.sim.sample_requests import plain_answer
 from raftsim.trace.command_text import unwrap_command
 
 _INITIAL_BYTES: Final = 256 << 10
 _BYTES_PER_REQUEST: Final = 128
+_LARGE_STATE_BYTES: Final = 64 << 10
+_LIVE_THRESHOLD: Final = NodeSettings().snapshot_threshold_entries
 _NOT_RESTORED: Final = "Keep all state in fields, store each object once, and don't rely on the order of a set"
 
 
@@ -44,6 +48,33 @@ class Budget:
     def spend(self, state: bytes) -> bytes:
         self._bytes -= len(state)
         return state
+
+
+class Fingerprint:
+    """A plain class's fingerprint, which is only taken when a check needs it. Call `expire` if the state may change."""
+
+    def __init__(self, adapter: Adapter | None) -> None:
+        self.size_bytes = 0  # of the last one that was taken
+        self.age = 0  # the number of times that it has expired since
+        self._adapter = adapter
+        self._value: bytes | None = None
+
+    def current(self) -> bytes | None:
+        if self._value is None:
+            self._value = fingerprint_or_none(self._adapter)
+            self.age = 0
+            if self._value is not None:
+                self.size_bytes = len(self._value)
+        return self._value
+
+    def expire(self) -> None:
+        self._value = None
+        self.age += 1
+
+    def change_since(self, before: bytes | None) -> str:
+        """Take a new fingerprint, and describe how it differs from `before`."""
+        self.expire()
+        return fingerprint_difference(self._adapter, self.current(), before)
 
 
 def state_or_none(machine: Machine) -> bytes | None:
@@ -74,16 +105,26 @@ class StateAudit:
         self._budget = Budget()
         self._fingerprints: dict[int, bytes | None] = {}  # of `states`
         self._call_counts: dict[bytes, int] = {}  # by method
-        self.fingerprint = fingerprint_or_none(self._adapter)
-        self._state: bytes | None = None  # the result of `state_of`, until the state changes
+        self._fingerprint = Fingerprint(self._adapter)
+        self._fingerprint.current()
+        self._last_state: tuple[bytes | None, bytes] = (None, b"")  # a fingerprint, and the result of `state_of`
         self._losses: list[Loss] = []  # what a rejection wouldn't bring to its caller
         if self._adapter is not None:
             self._adapter.watch_rejections(self._losses.append)
 
+    @property
+    def fingerprint(self) -> bytes | None:
+        return self._fingerprint.current()
+
+    def interval(self) -> int:
+        """Return how many commands should share the cost of encoding a large plain class. It's 0 for other states."""
+        size_bytes = self._fingerprint.size_bytes
+        return 0 if size_bytes <= _LARGE_STATE_BYTES else min(size_bytes // _BYTES_PER_REQUEST, _LIVE_THRESHOLD)
+
     def note_replacement(self) -> None:
         """Call this if anything but `apply` has changed the machine."""
-        self.fingerprint = fingerprint_or_none(self._adapter)
-        self._state = None
+        self._fingerprint.expire()
+        self._fingerprint.current()
 
     def users_object(self, machine: Machine) -> Any:
         """Return the instance of the user's class inside a copy of the state machine."""
@@ -101,9 +142,12 @@ class StateAudit:
         inner: Any = without_sessions(machine)
         return expected is not None and fingerprint_or_none(inner) == expected
 
-    def apply(self, index: int, data: bytes) -> Any:
+    def apply(self, index: int, data: bytes, *, is_accepted: bool = False) -> Any:
+        """Set `is_accepted` if another replica didn't reject the command. The caller must compare the two results."""
         machine, adapter = self._machine, self._adapter
         copy = self._copy_for(data)
+        before = None if is_accepted else self.fingerprint
+        self._fingerprint.expire()
         result = plain_answer(machine.apply(index, data))
         if adapter is None:
             if (state := self.sample_state(machine)) is not None:
@@ -112,21 +156,21 @@ class StateAudit:
                 self.skipped += 1
             return result
         response = unwrap_result(data, result)
-        before = self._update_fingerprint()
-        if adapter.is_rejection(response) and (change := fingerprint_difference(adapter, self.fingerprint, before)):
+        if adapter.is_rejection(response) and (change := self._fingerprint.change_since(before)):
             self._fail(data, f"changed the state before it raised {result_text(machine, response)}: {change}")
         self._check_rejection(data)
         if copy is not None:
             self._check_command(copy, index, data, response)
+        if self._fingerprint.age >= self.interval():
+            self._fingerprint.current()  # The state may have become large, or small again.
         return result
 
     def query(self, query: tuple[Any, ...]) -> Any:
-        copy = self._copy_for(query)
+        copy, before = self._copy_for(query), self.fingerprint
         try:
             result = plain_answer(self._machine.query(query))
         finally:
-            before = self._update_fingerprint()
-            if change := fingerprint_difference(self._adapter, self.fingerprint, before):
+            if change := self._fingerprint.change_since(before):
                 self._fail(query, f"is a query, but it changed the state: {change}")
         self._check_rejection(query)
         if copy is not None:
@@ -141,21 +185,20 @@ class StateAudit:
                 self._fail(request, f"was rejected, but {loss.description}")
         self._losses.clear()
 
-    def _update_fingerprint(self) -> bytes | None:
-        """Return the previous fingerprint."""
-        before, self.fingerprint = self.fingerprint, fingerprint_or_none(self._adapter)
-        if before is None or before != self.fingerprint:
-            self._state = None
-        return before
+    def _known_state(self) -> bytes | None:
+        """Return the last result of `state_of`, if the state hasn't changed since."""
+        fingerprint, state = self._last_state
+        return state if fingerprint is not None and fingerprint == self.fingerprint else None
 
     def _check_command(self, copy: Machine, index: int, data: bytes, result: Any) -> None:
         machine = self._machine
         try:
-            after = self._state = self.states[index] = self._state or state_of(machine)
+            after = self.states[index] = self._known_state() or state_of(machine)
         except USER_ERRORS as error:
             self._fail(data, f"left a state that can't be saved: {describe_error(error)}", error)
             return
         self._fingerprints[index] = self.fingerprint
+        self._last_state = (self._fingerprints[index], after)
         self._check_result(data, lambda: unwrap_result(data, plain_answer(copy.apply(index, data))), result)
         if self.has_fingerprint_of(copy, index):
             return
@@ -201,8 +244,8 @@ class StateAudit:
     def _restored_copy(self) -> Machine | None:
         machine, copy = self._machine, self._new_machine()
         try:
-            has_sessions = without_sessions(machine) is not machine
-            snapshot = b"".join(machine.snapshot()) if has_sessions or self._state is None else self._state
+            known = self._known_state() if without_sessions(machine) is machine else None
+            snapshot = known or b"".join(machine.snapshot())
             run_to_completion(copy.restore([self._budget.spend(snapshot)]))
         except USER_ERRORS as error:
             message = f"the state can't be saved and restored: {describe_error(error)}"

@@ -79,6 +79,8 @@ def start_example(
         "nodes": choices["nodes"],
         "snapshot": {"threshold": choices["snapshot_threshold"], "trailing": 0},
     }
+    if head.get("machine", machine):
+        chosen["snapshot"]["adaptive"] = True
     keys: HeadWithMachine = {
         "machine": machine,
         "previous_machine": previous_machine,

@@ -70,6 +70,9 @@ class TestedCluster(Cluster):
 
     def check_expectations(self) -> None:
         """Check the conditions in `expect`. Unlike `finish`, this allows faults that had no effect in this example."""
+        if (reference := self._context.target.reference) is not None:
+            reference.check_final_states()  # `verify` only does this if a command was acknowledged.
+            self._context.view()
         for condition in self._scenario.expect:
             try:
                 run_until_complete(expect(self._context, (condition,), "expect"))

@@ -57,6 +57,8 @@ class AgentServers:
         self.reference: Reference | None = None
         if scenario.has_custom_machine:
             self.reference = Reference(scenario.machine, self._report_mismatch, scenario.previous_machine)
+            if cluster.adaptive_snapshots:
+                self.reference.adapt_snapshots(cluster.node_settings.snapshot_threshold_entries)
         self.world = AgentWorld(
             cluster.names,
             seed=seed,

@@ -28,6 +28,7 @@ class _Server(TypedDict, total=False):
 class _Snapshot(TypedDict, total=False):
     threshold: int
     trailing: int
+    adaptive: bool
 
 
 class _Autopilot(TypedDict, total=False):

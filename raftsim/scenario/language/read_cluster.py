@@ -47,7 +47,7 @@ NODE_KEYS: Final = {
     **dict.fromkeys(("voter", "up"), one_of(schemas.BOOLEAN, {"const": UNKNOWN})),
     **dict.fromkeys(("sealed", "slow"), schemas.BOOLEAN),
 }
-_SNAPSHOT_KEYS: Final = {"threshold": schemas.AMOUNT, "trailing": schemas.AMOUNT}
+_SNAPSHOT_KEYS: Final = {"threshold": schemas.AMOUNT, "trailing": schemas.AMOUNT, "adaptive": schemas.BOOLEAN}
 KEYS: Final[dict[str, Schema]] = {
     "nodes": one_of(
         {"type": "integer", "minimum": 1, "maximum": MAX_NODES},
@@ -117,7 +117,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
         )
     except ValueError:
         raise field.problem("the heartbeat interval must be shorter than the minimum election timeout") from None
-    node_settings = block.get("snapshot", _snapshot, NodeSettings())
+    node_settings, adaptive_snapshots = block.get("snapshot", _snapshot, (NodeSettings(), False))
     autopilot_known = block.get("autopilot", lambda value: value.node.value != UNKNOWN, default=True)
     autopilot = block.get("autopilot", lambda value: read_autopilot(value, product), None) if autopilot_known else None
     if autopilot:
@@ -140,6 +140,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
         settings_given=tuple(
             setting for key, settings in SETTINGS_BY_KEY.items() if key in block for setting in settings
         ),
+        adaptive_snapshots=adaptive_snapshots,
         acl=block.get("acl", Field.boolean, default=False),
         peer_protocol=block.get("peer_protocol", peer_protocol, PEER_PROTOCOL),
         check_rules=block.get("check_rules", Field.boolean, default=False),
@@ -191,23 +192,25 @@ def with_frequent_snapshots(cluster: ScenarioCluster) -> ScenarioCluster:
     node_settings = replace(
         cluster.node_settings, snapshot_threshold_entries=FREQUENT_SNAPSHOT_ENTRIES, trailing_entries=0
     )
-    return replace(cluster, node_settings=node_settings, settings_given=(*explicit, *SNAPSHOT))
+    return replace(cluster, node_settings=node_settings, settings_given=(*explicit, *SNAPSHOT), adaptive_snapshots=True)
 
 
 def peer_protocol(field: Field) -> int:
     return field.integer(OLDEST_PROTOCOL, PEER_PROTOCOL)
 
 
-def _snapshot(field: Field) -> NodeSettings:
+def _snapshot(field: Field) -> tuple[NodeSettings, bool]:
     """Parse snapshot settings such as `{threshold: 200, trailing: 50}`.
 
     `threshold` is the number of entries between snapshots, and `trailing` is the number kept after compaction.
+    The second result is the value of `adaptive`.
     """
     block = field.block("'snapshot'", _SNAPSHOT_KEYS)
     defaults = NodeSettings()
     threshold = block.get("threshold", lambda value: value.integer(1, MAX_NUMBER), defaults.snapshot_threshold_entries)
     trailing = block.get("trailing", lambda value: value.integer(0, MAX_NUMBER), defaults.trailing_entries)
-    return NodeSettings(snapshot_threshold_entries=threshold, trailing_entries=trailing)
+    is_adaptive = block.get("adaptive", Field.boolean, default=False)
+    return NodeSettings(snapshot_threshold_entries=threshold, trailing_entries=trailing), is_adaptive
 
 
 def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:

@@ -95,6 +95,8 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
     machine = block.get("machine", lambda field: _machine(field, file), standard_machine)
     if "machine" in block:
         cluster = read_cluster.with_frequent_snapshots(cluster)
+    elif cluster.adaptive_snapshots:
+        block.entries["cluster"][0].note("'adaptive' snapshots require a custom state machine. Set 'machine'")
     elif "previous_machine" in block:
         block.entries["previous_machine"][0].note("'previous_machine' requires 'machine' for the current version")
     cluster = block.get(

@@ -48,6 +48,7 @@ def settings(field: Field, cluster: ScenarioCluster) -> ScenarioCluster:
             settings=replace(cluster.settings, **changes[Settings]),
             node_settings=replace(cluster.node_settings, **changes[NodeSettings]),
             settings_given=(*cluster.settings_given, *block.entries),
+            adaptive_snapshots=cluster.adaptive_snapshots and "snapshot_threshold_entries" not in block,
         )
     except ValueError as error:
         raise field.problem(str(error)) from None

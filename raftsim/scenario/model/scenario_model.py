@@ -90,6 +90,7 @@ class ScenarioCluster:
     settings: Settings = field(default_factory=Settings)
     node_settings: NodeSettings = field(default_factory=NodeSettings)
     settings_given: tuple[str, ...] = ()
+    adaptive_snapshots: bool = False  # whether simulated servers take fewer snapshots of a large plain class
     acl: bool = False  # whether the operator API requires tokens
     peer_protocol: int = PEER_PROTOCOL  # initial protocol version for all servers
     check_rules: bool = False  # see storm/rules.py

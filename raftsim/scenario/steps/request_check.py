@@ -10,8 +10,9 @@ from raftsim.sim.reference_machine import LARGE_STATE
 
 
 def check_hash_seeds(context: RunContext) -> None:
-    """Raise InvariantBroken if a simulated custom state machine behaves differently in other processes."""
+    """Raise InvariantBroken if a simulated custom state machine behaves differently in a replay."""
     if (reference := context.target.reference) is not None:
+        reference.check_final_states()
         if note := reference.check_hash_seeds(context.target.names[0]):
             context.say(note)
         context.view()
