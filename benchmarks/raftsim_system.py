@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import json
+import os
 import signal
 import time
 from dataclasses import dataclass, replace
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 from benchmarks.systems import (
     FRAMES,
@@ -29,33 +32,55 @@ from raftsim.network.wire.client_protocol import encode_request
 from raftsim.server.requests import Command
 
 DEFAULTS = ClusterSpec(http_port=0, rpc_port=0)
+_SPEED_EXTRA = ("uvloop", "orjson")  # Releases up to 0.5.0 also use orjson.
 
 
 @dataclass(frozen=True, slots=True)
 class Raftsim:
-    """A launcher for raftsim clusters. `extra` adds keys to the `raftsim` block of each agent's configuration."""
+    """A launcher for raftsim clusters. `extra` adds keys to the `raftsim` block of each agent's configuration.
+
+    If `speed` is True, the agents need the `speed` extra. If it's False, they can't import it, as in a default
+    installation. Otherwise, they use it if it's installed. `checkout` makes them run another version's source.
+    """
 
     name: str = "raftsim HTTP"
     spec: ClusterSpec = DEFAULTS
     extra: tuple[tuple[str, Any], ...] = ()
     protocol: str = HTTP
+    speed: bool | None = None
+    checkout: Path | None = None
 
     def missing(self) -> str | None:
+        if self.speed and find_spec("uvloop") is None:
+            return "the speed extra isn't installed"
         return "; ".join(check_layer("configuration", {"raftsim": dict(self.extra)}).problems) or None
 
     def start(self, directory: Path, servers: int = SERVERS) -> RaftsimCluster:
+        environment = self._environment(directory)
         try:
             local = LocalCluster.create(directory / "cluster", replace(self.spec, nodes=servers), tied=True)
             for node in local.nodes.values():
                 config = local.plan.agent_config(node.plan)
                 node.write_config(config | {"raftsim": config["raftsim"] | dict(self.extra)})
-            local.start()
+            with patch.dict(os.environ, environment):
+                local.start()
         except ClusterError as error:
             raise BenchmarkError(str(error)) from None
-        cluster = RaftsimCluster(local, self.protocol)
+        cluster = RaftsimCluster(local, self.protocol, environment)
         with stopped_on_error(cluster):
             cluster.leader()
         return cluster
+
+    def _environment(self, directory: Path) -> dict[str, str]:
+        """Return the variables that decide what the agents import."""
+        path = [] if self.checkout is None else [str(self.checkout)]
+        if self.speed is False:
+            hidden = directory / "hidden"
+            hidden.mkdir()
+            for module in _SPEED_EXTRA:
+                (hidden / f"{module}.py").write_text("raise ImportError\n")
+            path.append(str(hidden))
+        return {"PYTHONPATH": os.pathsep.join(filter(None, [*path, os.environ.get("PYTHONPATH")]))} if path else {}
 
 
 def put_variable(server: Server, number: int) -> bytes:
@@ -64,8 +89,9 @@ def put_variable(server: Server, number: int) -> bytes:
 
 
 class RaftsimCluster:
-    def __init__(self, local: LocalCluster, protocol: str) -> None:
+    def __init__(self, local: LocalCluster, protocol: str, environment: dict[str, str]) -> None:
         self.local = local
+        self._environment = environment
         self.protocol = protocol
         self.servers = [Server(node.name, self._port(node)) for node in local.plan.nodes]
 
@@ -94,7 +120,8 @@ class RaftsimCluster:
 
     def restart(self, server: Server) -> None:
         try:
-            self.local.restart(server.name)
+            with patch.dict(os.environ, self._environment):
+                self.local.restart(server.name)
         except ClusterError as error:
             raise BenchmarkError(str(error)) from None
 

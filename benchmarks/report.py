@@ -35,7 +35,7 @@ def machine() -> str:
     """Describe the hardware, the load average, and the versions of the software being measured."""
     cpu = next((line.partition(":")[2].strip() for line in _lines("/proc/cpuinfo") if "model name" in line), "?")
     memory_kb = next((int(line.split()[1]) for line in _lines("/proc/meminfo") if line.startswith("MemTotal")), 0)
-    packages = [f"{name} {_version(name)}" for name in ("uvloop", "orjson", "aiohttp", "msgpack", "PySyncObj")]
+    packages = [f"{name} {_version(name)}" for name in ("uvloop", "aiohttp", "msgpack", "PySyncObj")]
     return (
         f"{os.cpu_count()} x {cpu}, {memory_kb / 2**20:.0f} GB, {platform.system()} {platform.release()}, "
         f"load average {_LOAD_BEFORE:.1f} at the start.\n"
@@ -52,12 +52,14 @@ def table(rows: Sequence[Sequence[str]]) -> str:
     return "\n".join(f"| {line} |" for line in lines)
 
 
-def publish(files: Namespace, benchmark: str, args: Sequence[str], rows: list[Row], tables: Sequence[Cells]) -> None:
-    """Print the tables and write any requested files.
+def publish(
+    files: Namespace, benchmark: str, args: Sequence[str], rows: list[Row], tables: Sequence[Cells], note: str = ""
+) -> None:
+    """Print the tables, followed by `note`, and write any requested files.
 
     The -json file receives the measurements, and the -markdown file receives the command line and tables.
     """
-    formatted = "\n\n".join(table(cells) for cells in tables)
+    formatted = "\n\n".join(filter(None, [*map(table, tables), note]))
     say(f"{machine()}\n\n{formatted}")
     if files.json:
         document = {"benchmark": benchmark, "machine": machine(), "arguments": list(args), "rows": rows}

@@ -6,10 +6,12 @@ clients write through the leader. Results are medians across the rounds. Only co
 
 from __future__ import annotations
 
+import argparse
 import sys
 from collections.abc import Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from math import isnan, nan
+from pathlib import Path
 from statistics import mean, median
 
 from benchmarks.etcd_system import Etcd
@@ -22,14 +24,16 @@ from benchmarks.report import Cells, Row, progress, publish
 from benchmarks.systems import FRAMES, GRPC, SERVERS, BenchmarkError, System
 
 SYSTEMS: list[System] = [
-    Raftsim("raftsim HTTP"),
-    Raftsim("raftsim client", protocol=FRAMES),
+    Raftsim("raftsim HTTP", speed=False),
+    Raftsim("raftsim client", protocol=FRAMES, speed=False),
+    Raftsim("raftsim HTTP with speed extra", speed=True),
     Etcd("etcd JSON"),
     Etcd("etcd gRPC", protocol=GRPC),
     Nomad(),
     PySyncObj("PySyncObj msync", sync=True),
     PySyncObj("PySyncObj unsynced", sync=False),
 ]
+NOTE = "raftsim runs as a default installation, without the `speed` extra, unless its row says otherwise."
 
 
 def main(args: Sequence[str]) -> None:
@@ -38,14 +42,30 @@ def main(args: Sequence[str]) -> None:
     options.add_argument("-servers", type=sizes, default=[SERVERS], help="cluster sizes (default: 3)")
     options.add_argument("-seconds", type=duration, default=5.0, help="measurement time per client count (default: 5)")
     options.add_argument("-rounds", type=count, default=3)
+    options.add_argument("-before", type=_checkout, metavar="DIR", help="also measure raftsim from an older checkout")
     arguments = options.parse_args(args)
     systems = present(SYSTEMS, arguments.systems)
+    if arguments.before is not None:
+        systems = [version for system in systems for version in _versions(system, arguments.before)]
     rows: list[Row] = []
     for round in range(1, arguments.rounds + 1):
         for servers in arguments.servers:
             for system in systems:
                 rows += _drive(system, servers, round, arguments.clients, arguments.seconds)
-    publish(arguments, "throughput", args, rows, _tables(rows, arguments.servers, arguments.clients))
+    publish(arguments, "throughput", args, rows, _tables(rows, arguments.servers, arguments.clients), NOTE)
+
+
+def _checkout(text: str) -> Path:
+    """Parse the path to a checkout. Without this check, a wrong path would measure the installed version twice."""
+    if not Path(text, "raftsim", "__init__.py").is_file():
+        raise argparse.ArgumentTypeError(f"{text} isn't a raftsim checkout")
+    return Path(text).absolute()
+
+
+def _versions(system: System, before: Path) -> list[System]:
+    if not isinstance(system, Raftsim):
+        return [system]
+    return [system, replace(system, name=f"{system.name}, before", checkout=before)]
 
 
 def _drive(system: System, servers: int, round: int, clients: Sequence[int], seconds: float) -> list[Row]:
@@ -68,7 +88,7 @@ def _drive(system: System, servers: int, round: int, clients: Sequence[int], sec
 
 
 def _line(row: Row) -> str:
-    prefix = f"round {row['round']}  {row['system']:<18} {row['servers']} servers {row['clients']:>3} clients  "
+    prefix = f"round {row['round']}  {row['system']:<22} {row['servers']} servers {row['clients']:>3} clients  "
     if "error" in row:
         return f"{prefix}{row['error']}"
     figures = f"{row['per_s']:>8,.0f}/s  p50 {row['p50_ms']:.2f} ms  p99 {row['p99_ms']:.2f} ms"

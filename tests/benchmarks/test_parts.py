@@ -123,6 +123,7 @@ def test_unreachable_server() -> None:
         "-seconds=0",
         "-seconds=nan",
         "-servers=3,10",
+        "-before=/no/such/x",
         "-json=/",
         "-markdown=/no/such/x",
     ],

@@ -95,6 +95,24 @@ def test_throughput(system: str, tmp_path: Path, temporary: Path, capsys: pytest
     assert list(temporary.iterdir()) == []
 
 
+@pytest.mark.unforked
+@pytest.mark.parametrize(("name", "has_uvloop"), [("raftsim HTTP", False), ("raftsim HTTP with speed extra", True)])
+def test_throughput_uses_the_speed_extra_only_where_it_says_so(name: str, has_uvloop: bool) -> None:
+    system = next(system for system in throughput.SYSTEMS if system.name == name)
+    with options.running(system, 1) as cluster:
+        assert ("/uvloop/" in Path(f"/proc/{cluster.pid(cluster.leader())}/maps").read_text()) == has_uvloop
+
+
+@pytest.mark.unforked
+def test_throughput_runs_the_older_checkout(tmp_path: Path) -> None:
+    package = tmp_path / "older" / "raftsim"
+    package.mkdir(parents=True)
+    (package / "__init__.py").write_text("raise SystemExit('Error: this is the older checkout')")
+    given = ["-systems=raftsim HTTP", "-servers=2", "-clients=1", "-seconds=0.2", "-rounds=1"]
+    with pytest.raises(BenchmarkError, match="this is the older checkout"):
+        throughput.main([*given, f"-before={package.parent}"])
+
+
 def test_more_clients_than_the_per_address_limit(tmp_path: Path) -> None:
     file = tmp_path / "found.json"
     throughput.main(["-systems=raftsim HTTP", "-clients=120", "-seconds=0.5", "-rounds=1", f"-json={file}"])
