@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from raftsim.http import errors, fast_json, request_response
+from raftsim.http import errors, request_response
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import check_fields, check_strings, decode_body, duration_ns, encode, is_pretty
 from raftsim.http.go_values import MAX_INT64, duration, quote
@@ -47,14 +47,6 @@ def decode_variable(request: HttpRequest) -> dict[str, Any]:
     return body
 
 
-def decode_with_items(request: HttpRequest) -> tuple[dict[str, Any], dict[str, str]]:
-    """Return the results of `decode_variable` and `parse_items`."""
-    if (items := fast_json.decode_items(request.body)) is not None:
-        return {"items": items}, items
-    body = decode_variable(request)
-    return body, parse_items(body)
-
-
 def parse_items(body: Mapping[str, Any]) -> dict[str, str]:
     items = {key: "" if value is None else value for key, value in (body.get("items") or {}).items()}
     check_strings(items.values(), f"{_TYPE}.items")
@@ -78,9 +70,7 @@ def encode_variables(value: object, *, pretty: bool = False) -> bytes:
 
 def variable_response(request: HttpRequest, value: object, headers: Mapping[str, str]) -> HttpResponse:
     """Return a 200 response containing a variable or a list of variables."""
-    pretty = is_pretty(request)
-    encoded = None if pretty else fast_json.encode_without_floats(value)
-    body = _with_nomad_locks(encoded or encode(value, pretty=pretty))
+    body = encode_variables(value, pretty=is_pretty(request))
     return HttpResponse(200, {"Content-Type": JSON, **headers}, body)
 
 
