@@ -29,6 +29,7 @@ class KeyedRandom(Random):
         self._seed = str(seed)
         self._slot_s = slot_s
         self._slot = 0.0
+        self._slot_text = "0"
         self._cache: dict[str, list[float]] = {}  # each key's sequence in the current slot
         self._key = ""
         self._values: list[float] = []
@@ -43,6 +44,7 @@ class KeyedRandom(Random):
         slot = now // self._slot_s
         if slot != self._slot:
             self._slot = slot
+            self._slot_text = str(int(slot))
             self._cache.clear()
         self._key = key
         self._values = self._cache.setdefault(key, [])
@@ -63,7 +65,7 @@ class KeyedRandom(Random):
         position = self._position
         self._position = position + 1
         if position == len(self._values):
-            digest = blake2b(f"{self._seed}/{self._key}/{int(self._slot)}/{position}".encode(), digest_size=8).digest()
+            digest = blake2b(f"{self._seed}/{self._key}/{self._slot_text}/{position}".encode(), digest_size=8).digest()
             self._values.append((int.from_bytes(digest) >> _SPARE_BITS) * _UNIT)
         return self._values[position]
 

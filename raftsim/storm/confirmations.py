@@ -93,12 +93,14 @@ class Confirmations:
 
     def _on_deliver(self, event: Event) -> None:
         reply = event.subject
-        if isinstance(reply, (AppendReply, InstallReply)):
+        if type(reply) is AppendReply or type(reply) is InstallReply:
             replies = self._replies[event.node]
-            sender = (reply.src, reply.incarnation)
-            if sender not in replies:
+            sender, answered = (reply.src, reply.incarnation), (reply.term, reply.round)
+            latest = replies.get(sender)
+            if latest is None:
                 self._first_replies[event.node][sender] = self._position(event.node)
-            replies[sender] = max(replies.get(sender, (0, 0)), (reply.term, reply.round))
+            if latest is None or answered > latest:
+                replies[sender] = answered
 
     def _on_start(self, event: Event) -> None:
         self._requests[event.node].clear()

@@ -71,12 +71,12 @@ class StorageRules(Rules):
 
     def _on_deliver(self, event: Event) -> None:
         reply = event.subject
-        if isinstance(reply, InstallReply) and (reply.done or reply.offset == 0):
+        if type(reply) is InstallReply and (reply.done or reply.offset == 0):
             self._sending.pop((reply.term, reply.src), None)
 
     def _on_send(self, event: Event) -> None:
         leader, message = event.node, event.subject
-        if not isinstance(message, Install):
+        if type(message) is not Install:
             return
         previous = self._sending.pop((message.term, message.dst), None)
         progress = self._raft(leader).progress.get(message.dst)

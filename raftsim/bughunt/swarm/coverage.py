@@ -136,11 +136,12 @@ class Coverage:
         }
 
     def observe(self, event: Event) -> None:
-        if isinstance(event.subject, (Append, AppendReply)) and event.kind != events.DUPLICATE:
+        subject = event.subject
+        if (type(subject) is Append or type(subject) is AppendReply) and event.kind != events.DUPLICATE:
             return  # Most events are routine replication.
         handler = self._on.get(event.kind)
         if handler is not None:
-            handler(event.node, event.time, event.subject)
+            handler(event.node, event.time, subject)
 
     def _count(self, fact: str, happened: bool = True) -> None:
         if happened:

@@ -121,10 +121,10 @@ class MilestoneWatch:
 
     def _send(self, server: _Server, message: Any) -> None:
         self._ids[server.name] = message.src
-        if isinstance(message, TimeoutNow) and self._successor != (message.dst, message.term):
+        if type(message) is TimeoutNow and self._successor != (message.dst, message.term):
             self._successor = (message.dst, message.term)
             self._reach(milestones.TRANSFER, server)
-        elif isinstance(message, VoteReply) and message.granted and not message.pre:
+        elif type(message) is VoteReply and message.granted and not message.pre:
             self._reach(milestones.VOTE, server)
             self._reach(milestones.NON_VOTER_VOTE, server, message.src in server.config.learners)
 

@@ -14,6 +14,7 @@ from hashlib import blake2b
 from typing import Any, Final, Literal
 
 from raftsim import __version__
+from raftsim.base.garbage_collection import rare_collections
 from raftsim.bughunt.plans.run_plan import RunPlan
 from raftsim.bughunt.swarm import client_requests, coverage, final_repair
 from raftsim.bughunt.swarm.backups import without_restored_values
@@ -115,7 +116,8 @@ def execute(
     plan: RunPlan, observers: Iterable[Observer] = (), machine: Callable[[], Machine] | None = None
 ) -> RunResult:
     """Run a valid plan. The `observers` are called with every event."""
-    return Execution(plan, observers, machine).result()
+    with rare_collections():
+        return Execution(plan, observers, machine).result()
 
 
 def record(plan: RunPlan, observers: Iterable[Observer], machine: Callable[[], Machine] | None = None) -> Recording:

@@ -102,9 +102,9 @@ class CheckedRaft(Raft):
             self._check(partial(self._check_turn_is_due, message))
         self._before.capture(self)
         had_unwritten_chunk = self.chunk_received is not None
-        if isinstance(message, Append):
+        if type(message) is Append:
             self._follower.expect_append(message)
-        elif isinstance(message, AppendReply) and not message.ok and self._leader is not None:
+        elif type(message) is AppendReply and not message.ok and self._leader is not None:
             self._leader.followers.expect_rejection(message)
         super().receive(message, now)
         if not self._is_checked:
@@ -148,7 +148,9 @@ class CheckedRaft(Raft):
 
     def tick(self, now: float) -> None:
         leader = self._leader
-        due = self.election_deadline if leader is None else min(self.heartbeat_deadline, leader.heartbeat_due)
+        due = self.election_deadline if leader is None else self.heartbeat_deadline
+        if leader is not None and leader.heartbeat_due < due:
+            due = leader.heartbeat_due
         if now < due and now < self.bootstrap.deadline:  # Most ticks have nothing to do.
             timer = self.timeout_deadline
             super().tick(now)

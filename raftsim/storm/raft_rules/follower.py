@@ -73,7 +73,9 @@ class Follower:
             expected = f"{'its old' if last_index == before.last_index and is_stored else 'the new'} index {last_index}"
             problem = f"has a log that ends at {actual} after {self._describe(request)}, instead of {expected}"
             raise RuleBroken(rule.APPEND, problem)
-        commit = max(before.commit, min(request.commit, end)) if reply.ok else before.commit
+        commit = before.commit
+        if reply.ok and request.commit > commit and end > commit:
+            commit = min(request.commit, end)
         if raft.commit != commit:
             cause = f"{self._describe(request)} with commit index {request.commit}"
             raise RuleBroken(rule.FOLLOWER_COMMIT, f"has commit index {raft.commit} instead of {commit} after {cause}")

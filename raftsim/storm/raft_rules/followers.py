@@ -147,11 +147,12 @@ class Followers:
         elif reply.round == peer.round:
             self._count_reply(peer, reply)
         progress = peer.progress
-        if isinstance(reply, InstallReply):
+        if not isinstance(reply, AppendReply):
             if reply.done:
                 peer.match = max(peer.match, reply.index)
         elif reply.ok:
-            peer.match = max(peer.match, reply.index)
+            if reply.index > peer.match:
+                peer.match = reply.index
             if peer.match >= peer.goal and not reply.urgent:
                 peer.goal, peer.last_goal_s, peer.goal_since = server.before.last_index, now - peer.goal_since, now
             inflight = progress.window.inflight
