@@ -1,7 +1,8 @@
 """Search for bugs with fresh seeds on every core. Repeat the command to resume after an interruption.
 
-Exits with 0 if every seed passes, 1 if one fails, 2 for invalid input, 3 if a search didn't reach everything that it
-must, and 130 after Ctrl-C.
+A search that hasn't reached everything that it must continues after the budget, for at most twice as long again. Exits
+with 0 if every seed passes, 1 if one fails, 2 for invalid input, 3 if that overtime wasn't enough, and 130 after
+Ctrl-C.
 """
 
 from __future__ import annotations
@@ -50,7 +51,7 @@ def _parser(searches):
     parser = argparse.ArgumentParser(prog=PROGRAM, description=__doc__)
     add = parser.add_argument
     add("names", nargs="*", metavar="SEARCH", help=f"any of {', '.join(searches)} (default: all)")
-    add("--budget", type=parse_duration, default="20m", metavar="DURATION", help="total time (default: %(default)s)")
+    add("--budget", type=parse_duration, default="20m", metavar="DURATION", help="shared time (default: %(default)s)")
     add("--jobs", type=int, default=os.cpu_count(), metavar="N", help="worker processes (default: one per core)")
     add("--out", type=Path, default=ROOT / "build/search", metavar="DIR", help="keeps the progress for resuming")
     add("--seed", type=int, help="run only this seed, and show the traceback if it fails")
@@ -70,7 +71,10 @@ def _search(searches, state, path, options):
             passed = sum(record.passed for record in state.records.values())
             failed = sum(len(record.failures) for record in state.records.values())
             total_s = int(max(options.budget, state.elapsed_s, 1))
-            progress.show_bar(int(state.elapsed_s), total_s, f"{passed:,} seeds passed, {failed} failed")
+            status = f"{passed:,} seeds passed, {failed} failed"
+            if state.elapsed_s >= options.budget and (late := state.with_time_left(searches, options.budget)):
+                status += f", overtime for {', '.join(late)}"
+            progress.show_bar(int(state.elapsed_s), total_s, status)
 
         try:
             run(searches, state, options.budget, options.jobs, on_progress)
@@ -95,7 +99,7 @@ def _report(searches, records):
         gaps += [f"Unfinished: {PROGRAM} {name} --seed {seed}" for seed in record.unfinished]
         if seeds == "none":
             gaps.append(f"Inconclusive: {name} ran no fresh seeds. Raise --budget to continue.")
-        elif missing := sorted(set(searches[name].must_reach) - record.reached.keys()):
+        elif missing := record.missing(searches[name]):
             gaps.append(f"Inconclusive: {name} never reached {', '.join(missing)}. Raise --budget to continue.")
     for line in gaps + failures:
         _print(line)

@@ -25,7 +25,7 @@ class Search:
 
 
 def run(searches, state, budget_s, jobs, on_progress, clock=time.monotonic):
-    """Add results to `state` until the budget is spent. Raises BrokenExecutor if a seed hangs or kills its worker."""
+    """Add results to `state` until no time is left. Raises BrokenExecutor if a seed hangs or kills its worker."""
     started = clock() - state.elapsed_s
     retries = [(name, seed) for name, record in state.records.items() for seed in record.unfinished]
     running = {}
@@ -33,7 +33,7 @@ def run(searches, state, budget_s, jobs, on_progress, clock=time.monotonic):
     def next_job():
         if retries:
             return retries.pop()
-        return _take_seed(searches, state.records) if state.elapsed_s < budget_s else None
+        return _take_seed(searches, state.records, state.with_time_left(searches, budget_s))
 
     with processes(jobs) as pool:
         while True:
@@ -49,9 +49,9 @@ def run(searches, state, budget_s, jobs, on_progress, clock=time.monotonic):
             state.elapsed_s = clock() - started
 
 
-def _take_seed(searches, records):
+def _take_seed(searches, records, names):
     """Start the next seed of the search that has used the least of its share."""
-    names = [name for name in searches if len(records[name].failures) < MAX_FAILURES]
+    names = [name for name in names if len(records[name].failures) < MAX_FAILURES]
     if not names:
         return None
     name = min(names, key=lambda name: (records[name].work_s / searches[name].share, len(records[name].unfinished)))

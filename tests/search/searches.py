@@ -30,7 +30,7 @@ from tests.sim import test_crash_points as crash_points
 from tests.sim.chaos import Chaos
 
 _load_scenario = cache(load)
-# The agent swarm promotes too few servers to reach that state within the default budget.
+# The agent swarm promotes too few servers to reach that state reliably.
 _AGENT_STATES = [fact for name, fact in RARE_STATES.items() if name != NON_VOTER_VOTE]
 
 

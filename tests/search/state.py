@@ -12,6 +12,9 @@ from raftsim.local_cluster.local_node import write_atomically
 
 # Seeds below this are left to the tests, so a search never repeats one that the code has been fixed for.
 _FIRST_FRESH_SEED = 10**6
+# How long a search may continue to look for what it must reach, in budgets. Its share alone is too short for a
+# situation that occurs in 1% of the seeds, so the verdict would depend on luck and on the machine's speed.
+OVERTIME = 2
 
 
 @dataclass
@@ -31,6 +34,9 @@ class Record:
         seed = _FIRST_FRESH_SEED + secrets.randbelow(10**9)
         return cls(seed, seed)
 
+    def missing(self, search):
+        return sorted(set(search.must_reach) - self.reached.keys())
+
 
 @dataclass
 class State:
@@ -38,20 +44,28 @@ class State:
     records: dict[str, Record]
     elapsed_s: float = 0.0
 
+    def with_time_left(self, searches, budget_s):
+        """Return the names of the searches that may start another seed."""
+        if self.elapsed_s < budget_s:
+            return list(searches)
+        if self.elapsed_s >= (1 + OVERTIME) * budget_s or any(record.failures for record in self.records.values()):
+            return []
+        return [name for name, search in searches.items() if self.records[name].missing(search)]
+
     def save(self, path):
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, json.dumps(self, default=vars))
 
 
-def open_state(path, names, source, budget_s):
-    """Resume the saved run if it tested the same source and has budget left. Otherwise, draw fresh seeds.
+def open_state(path, searches, source, budget_s):
+    """Resume the saved run if it tested the same source and has time left. Otherwise, draw fresh seeds.
 
     Seeds that failed or didn't finish carry over, so repeating the command can't make a failure disappear.
     """
     saved = _load(path) if path.exists() else State("", {})
-    if saved.source == source and saved.elapsed_s < budget_s and saved.records.keys() == set(names):
+    if saved.source == source and saved.records.keys() == searches.keys() and saved.with_time_left(searches, budget_s):
         return saved
-    records = {name: Record.fresh() for name in names}
+    records = {name: Record.fresh() for name in searches}
     for other in map(_load, path.parent.glob("*.json")):  # Each selection of searches has its own file.
         for name in records.keys() & other.records.keys():
             earlier, record = other.records[name], records[name]

@@ -10,6 +10,7 @@ import pytest
 from tests.search import command, runner
 from tests.search.runner import Search
 from tests.search.searches import SEARCHES
+from tests.search.state import Record, State
 
 # xdist's workers have threads, so Python 3.12 and later warn when the pool forks.
 pytestmark = pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
@@ -19,6 +20,11 @@ def log_seed(path, seed):
     with path.open("a") as file:
         file.write(f"{seed}\n")
     return ["common"]
+
+
+def reach_late(path, seed):
+    log_seed(path, seed)
+    return ["rare"] if len(set(path.read_text().split())) == 5 else []
 
 
 def fail_on(bad_seeds, seed):
@@ -104,6 +110,33 @@ def test_run_without_evidence_is_inconclusive(search, logging_search, budget_s, 
     code, output = search(Search(logging_search.check, must_reach=["common", "rare"]), budget_s)
     assert code == 3
     assert gap in output
+
+
+@pytest.mark.parametrize("interrupted", [False, True])
+def test_search_continues_after_the_budget_until_it_reaches_everything(search, tmp_path, interrupted):
+    late_search = Search(partial(reach_late, tmp_path / "seeds"), must_reach=["rare"])
+    if interrupted:
+        assert search(late_search, 2, interrupt_at=4)[0] == 130
+    assert search(late_search, 2)[0] == 0
+    seeds = logged_seeds(tmp_path)
+    assert sorted(set(seeds)) == list(range(seeds[0], seeds[0] + 5))
+
+
+def test_overtime_is_limited_and_a_larger_budget_extends_it(search, tmp_path):
+    late_search = Search(partial(reach_late, tmp_path / "seeds"), must_reach=["rare"])
+    assert search(late_search, 1)[0] == 3
+    assert len(logged_seeds(tmp_path)) == 3
+    assert search(late_search, 2)[0] == 0
+    seeds = logged_seeds(tmp_path)
+    assert seeds == list(range(seeds[0], seeds[0] + 5))
+
+
+def test_only_searches_that_miss_something_get_overtime():
+    searches = {"done": Search(die), "late": Search(die, must_reach=["rare"])}
+    state = State("one", {name: Record.fresh() for name in searches}, elapsed_s=2)
+    assert state.with_time_left(searches, 2) == ["late"]
+    state.records["done"].failures.append((1, "lost a write"))
+    assert state.with_time_left(searches, 2) == []
 
 
 def test_corrupt_progress_file_is_reported_and_kept(search, logging_search, tmp_path, capsys):
