@@ -14,10 +14,12 @@ from raftsim.base.errors import Failure
 from raftsim.base.system import RUN_MODULE
 
 COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-interrupted")  # scenario names
+# Scenarios don't use the swarm's compiled modules, such as the rules.
+_SWARM: Final = ("swarm", "-seeds=1..2", "-storm=5s", "-j=1", "-keep=all")
 
 
 def check_same_digests(directory: Path) -> None:
-    """Run a few scenarios with both the compiled build and pure Python.
+    """Run a few scenarios and swarm seeds with both the compiled build and pure Python.
 
     If either run fails or the digests differ, deletes the compiled build in `directory` and raises Failure.
     """
@@ -33,11 +35,20 @@ def check_same_digests(directory: Path) -> None:
 
 
 def _digests(build: str, environment: dict[str, str]) -> list[str]:
-    """Return the digest of each scenario. Raises Failure unless all of them pass."""
-    command = [*RUN_MODULE, "raftsim", "run", *COMPARED, "-seed=1", "-json"]
+    """Return the digest of each scenario and swarm seed. Raises Failure unless all of them pass."""
+    lines = _output(build, environment, "run", *COMPARED, "-seed=1", "-json").splitlines()
+    # Skip anything that the interpreter printed at startup.
+    results = [line[line.index("{") :] for line in lines if '"digest"' in line]
+    with TemporaryDirectory(prefix="raftsim-") as sweep:
+        _output(build, environment, "sweep", *_SWARM, f"-dir={sweep}")
+        results += [path.read_text("utf-8") for path in sorted(Path(sweep).glob("seed-*.json"))]
+    return [json.loads(result)["digest"] for result in results]
+
+
+def _output(build: str, environment: dict[str, str], *arguments: str) -> str:
+    command = [*RUN_MODULE, "raftsim", *arguments]
     run = subprocess.run(command, env={**os.environ, **environment}, capture_output=True, text=True, check=False)
     if run.returncode != 0:
         last_error = run.stderr.strip().splitlines()[-1:]
         raise Failure(": ".join([f"a test run with {build} exited with code {run.returncode}", *last_error]))
-    # Skip anything that the interpreter printed at startup.
-    return [json.loads(line[line.index("{") :])["digest"] for line in run.stdout.splitlines() if '"digest"' in line]
+    return run.stdout

@@ -1,4 +1,4 @@
-"""A compiled build is kept only if both builds pass the compared scenarios with the same digests."""
+"""A compiled build is kept only if both builds pass the compared scenarios and swarm seeds with the same digests."""
 
 import subprocess
 from unittest.mock import Mock
@@ -23,18 +23,32 @@ def test_build_is_kept_if_real_runs_agree(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("compiled", "pure", "cause"),
+    ("runs", "cause"),
     [
-        (DIFFERENT, PASSED, "digests differ"),
-        (CRASHED, CRASHED, "compiled build exited with code 70: KeyError: 'n1'"),
-        (FAILED, PASSED, "compiled build exited with code 1"),
-        (KILLED, PASSED, "compiled build exited with code -11"),
-        (PASSED, CRASHED, "pure Python exited with code 70"),
+        ([DIFFERENT, PASSED, PASSED, PASSED], "digests differ"),
+        ([CRASHED], "compiled build exited with code 70: KeyError: 'n1'"),
+        ([FAILED], "compiled build exited with code 1"),
+        ([KILLED], "compiled build exited with code -11"),
+        ([PASSED, CRASHED], "compiled build exited with code 70"),
+        ([PASSED, PASSED, CRASHED], "pure Python exited with code 70"),
     ],
-    ids=["different digests", "both crash", "failure with the same digest", "partial output", "pure Python crashes"],
+    ids=["different digests", "crash", "failure with a digest", "partial output", "swarm crashes", "pure crashes"],
 )
-def test_unverified_build_is_deleted(tmp_path, monkeypatch, compiled, pure, cause):
-    monkeypatch.setattr(subprocess, "run", Mock(side_effect=[compiled, pure]))
+def test_unverified_build_is_deleted(tmp_path, monkeypatch, runs, cause):
+    monkeypatch.setattr(subprocess, "run", Mock(side_effect=runs))
     with pytest.raises(Failure, match=cause):
+        check_same_digests(tmp_path)
+    assert not tmp_path.exists()
+
+
+def test_build_is_deleted_if_only_a_swarm_seed_differs(tmp_path, monkeypatch):
+    real_run = subprocess.run
+    seeds = iter(["-seeds=1", "-seeds=2"])
+
+    def run(command, **options):
+        return real_run([*command, next(seeds)], **options) if "swarm" in command else PASSED
+
+    monkeypatch.setattr(subprocess, "run", run)
+    with pytest.raises(Failure, match="digests differ"):
         check_same_digests(tmp_path)
     assert not tmp_path.exists()
