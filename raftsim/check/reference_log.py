@@ -7,9 +7,11 @@ They don't depend on Python's hash seed, because a plan's simulation can continu
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass, field, fields, is_dataclass
 from functools import lru_cache
+from operator import itemgetter
 from typing import Any
 from zlib import crc32
 
@@ -44,6 +46,11 @@ class ReferenceLog:
                 return config_index, config
         return 0, None
 
+    def configs_between(self, first: int, last: int) -> list[tuple[int, Any]]:
+        """Return the configurations from index `first` through `last`."""
+        start = bisect_left(self.configs, first, key=itemgetter(0))
+        return self.configs[start : bisect_right(self.configs, last, key=itemgetter(0))]
+
     def agrees(self, other: ReferenceLog, index: int) -> bool:
         """Return whether both logs reach `index` and are identical up to it."""
         return index < len(self.hashes) and index < len(other.hashes) and self.hashes[index] == other.hashes[index]
@@ -57,8 +64,7 @@ class ReferenceLog:
 
     def copy(self, end: int) -> ReferenceLog:
         """Copy the log up to `end`. If it's shorter than that, pad it with placeholders that match no real entry."""
-        configs = [(index, config) for index, config in self.configs if index <= end]
-        copy = ReferenceLog(self.terms[: end + 1], self.hashes[: end + 1], configs, end)
+        copy = ReferenceLog(self.terms[: end + 1], self.hashes[: end + 1], self.configs_between(0, end), end)
         while len(copy.terms) <= end:
             copy.terms.append(copy.terms[-1])
             copy.hashes.append(hash((copy.hashes[-1], -1)))
