@@ -38,6 +38,7 @@ _COMPILED: Final = (
     "machine/variable_table.py",
     "machine/variable_validation.py",
     "machine/variables.py",
+    "machine/watches.py",
     "sim/*.py",
     "check/*.py",
     "compiled/float_bisect.py",
