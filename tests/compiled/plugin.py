@@ -41,6 +41,8 @@ PURE_PYTHON_ONLY = {
         "tests/sim/test_crash_points.py::test_injected_bug_is_detected",
         "tests/sim/test_host_ended_peers.py",
         "tests/server/test_change_alarm.py::test_work_does_not_grow_with_the_load",
+        "tests/server/test_wakeups.py",
+        "tests/server/test_wakeups_seeded.py",
         "tests/sim/test_world.py::test_an_exception_in_a_server",
     ),
 }
