@@ -36,7 +36,8 @@ class DecodingQueue:
         elif not (self.queue and isinstance(request, Command)):
             return False
         job.stage = DECODING
-        job.deadline = float("inf")  # The work is bounded, and a slow server must accept the same calls as a fast one.
+        # The work is bounded, and a slow server must accept the same calls as a fast one.
+        self._jobs.set_deadline(job, float("inf"))
         self.queue.append((job, slices))
         return True
 

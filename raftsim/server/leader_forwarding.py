@@ -7,6 +7,8 @@ load off the leader.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.pending_requests import ASKED, RELAYED, Job, PendingRequests
@@ -80,9 +82,11 @@ class LeaderForwarding:
             deadline = self._detector.last_heard(job.leader) + self._raft.settings.election_timeout_min_s
         self._jobs.set_deadline(job, min(job.deadline, max(deadline, now)))
 
-    def prune(self) -> None:
-        """Forget forwarded messages that no job is waiting for."""
-        self._sent = {id: jobs for id, jobs in self._sent.items() if any(self._waits_for(id, job) for job in jobs)}
+    def prune(self, relay_ids: Iterable[int] | None = None) -> None:
+        """Forget forwarded messages that no job is waiting for. By default, examine all of them."""
+        for id in list(self._sent) if relay_ids is None else relay_ids:
+            if id in self._sent and not any(self._waits_for(id, job) for job in self._sent[id]):
+                del self._sent[id]
 
     def _waits_for(self, id: int, job: Job) -> bool:
         return job.number in self._jobs.open and job.stage in (ASKED, RELAYED) and job.relay_id == id

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from math import inf
+from random import Random
 
 from raftsim.raft.config import of
 from raftsim.server.node_settings import NodeSettings
@@ -52,3 +54,27 @@ def test_withdraw_removes_only_waiting_requests_and_gives_them_no_outcome() -> N
     assert [job.stage for job in jobs.withdraw()] == [WAITING, WAITING]
     assert [job.stage for job in jobs.open.values()] == [PROPOSED, WATCHING]
     assert outcomes == []
+
+
+def test_indexes_agree_with_a_scan_of_every_request_and_stay_bounded() -> None:
+    rng = Random(1)
+    jobs = table_at(0)
+    clients = [[].append for _ in range(5)]
+    for now in range(3000):
+        jobs.set_deadline(jobs.begin(rng.choice([ALL, replace(ALL, after=1)]), rng.choice(clients), relay=False), inf)
+        pending = list(jobs.open.values())
+        for job in rng.choices(pending, k=2):
+            jobs.set_deadline(job, now + rng.choice([0, 1, 5, 50, 10_000]))
+        gone = rng.sample(clients, 2)
+        assert jobs.blocking_queries_of(gone) == [job for job in pending if job.request.after and job.done in gone]
+        if rng.random() < 0.5:
+            assert jobs.overdue(now) == [job for job in pending if job.deadline <= now]
+            for job in pending:
+                if rng.random() < (0.8 if job.deadline <= now else 0.05):
+                    jobs.finish(job, Outcome(OK))
+            jobs.update_next_deadline()
+            assert jobs.next_deadline == min((job.deadline for job in jobs.open.values()), default=inf)
+            assert len(jobs._deadlines) <= 2 * len(jobs.open)
+    for job in list(jobs.open.values()):
+        jobs.finish(job, Outcome(OK))
+    assert (jobs._blocking_queries, jobs._new_deadlines) == ({}, {})
