@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left, insort
-from collections import Counter
+from bisect import bisect_left
+from collections import Counter, defaultdict
 from collections.abc import Callable
-from itertools import pairwise
 from math import inf
 
 from raftsim.check import Operation
+from raftsim.scenario.model.response_times import AckedCalls, ResponseGaps
 from raftsim.scenario.model.target import ClientRun
 from raftsim.server.requests import OK
 from raftsim.trace.timeline.write_stalls import TimedRequest
@@ -27,8 +27,9 @@ class ClientGroupResults:
         self._runs: list[ClientRun] = []
         self._times: list[tuple[float, float]] = []  # (start, end) of each run; end is inf while it's active
         self._suspended = False
-        self._examined: Counter[int] = Counter()  # how many of each run's operations `acked` has seen
-        self._acked_call_times: list[float] = []  # sorted
+        self._examined: Counter[int] = Counter()  # how many of each run's operations have been summarized
+        self._acked = AckedCalls()
+        self._gaps: defaultdict[int, ResponseGaps] = defaultdict(ResponseGaps)  # for each run, while it was active
         self.start()
 
     def start(self) -> None:
@@ -74,53 +75,54 @@ class ClientGroupResults:
 
     def acked(self, since: float) -> int:
         """Return the number of acknowledged operations that started after `since`."""
-        # This is called after every event, so it only examines each operation once.
-        for number, run in enumerate(self._runs):
-            finished = run.operations[self._examined[number] :]
-            self._examined[number] += len(finished)
-            for operation in finished:
-                if operation.returned is not None:
-                    insort(self._acked_call_times, operation.called)
-        return len(self._acked_call_times) - bisect_left(self._acked_call_times, since)
+        self._examine_new_operations()
+        return self._acked.count(since)
 
     def longest_gap(self, since: float) -> float:
         """Return the longest time the clients went without a response while they were active.
 
         The wait for the very first response is excluded, because the cluster wasn't serving requests yet.
         """
-        gaps = [0.0]
-        for number, (run, (started, stopped)) in enumerate(zip(self._runs, self._times, strict=True)):
-            start = max(started, since)
-            end = min(stopped, self._now())
-            return_times = (operation.returned for operation in run.operations if operation.returned is not None)
-            response_times = sorted(time for time in return_times if start <= time <= end)
-            was_serving = number > 0 or since > started
-            if start < end and (response_times or was_serving):
-                first = [start] if was_serving else []
-                gaps += [after - before for before, after in pairwise([*first, *response_times, end])]
-        return max(gaps)
+        self._examine_new_operations()
+        longest = 0.0
+        for number, (started, stopped) in enumerate(self._times):
+            start, end = max(started, since), min(stopped, self._now())
+            if start < end:
+                was_serving = number > 0 or since > started
+                longest = max(longest, self._gaps[number].longest(start, end, counts_first_wait=was_serving))
+        return longest
 
-    def latencies(self, since: float) -> list[float]:
-        """Return the sorted latencies of the operations that started after `since`.
+    def latency(self, since: float, quantile: float) -> float | None:
+        """Return a quantile of the latencies of the operations that started after `since`, or None if none have.
 
         An operation that got no response is timed until the group receives its next response or stops.
         """
-        completed = [
-            (operation.called, operation.returned)
-            for run in self._runs
-            for operation in run.operations
-            if operation.returned is not None
-        ]
-        durations = [returned - called for called, returned in completed if called >= since]
-        response_times = sorted(returned for _, returned in completed)
+        self._examine_new_operations()
         now = self._now()
-        for run, (_, stopped) in zip(self._runs, self._times, strict=True):
-            for called, abandoned in run.unanswered():
-                if called >= since:
-                    next_index = bisect_left(response_times, abandoned)
-                    cutoff = min(now, max(stopped, abandoned))
-                    durations.append(min([*response_times[next_index : next_index + 1], cutoff]) - called)
-        return sorted(durations)
+        acked = self._acked.latencies(since)
+        unanswered = [
+            min(self._acked.next_return(abandoned), now, max(stopped, abandoned)) - called
+            for run, (_, stopped) in zip(self._runs, self._times, strict=True)
+            for called, abandoned in run.unanswered()
+            if called >= since
+        ]
+        count = len(acked) + len(unanswered)
+        if not count:
+            return None
+        rank = min(count - 1, int(quantile * count))
+        # Each unanswered operation can shift the acknowledged ones by one place, so only these can have that rank.
+        first = max(0, rank - len(unanswered))
+        return sorted(acked[first : rank + 1] + unanswered)[rank - first]
+
+    def _examine_new_operations(self) -> None:
+        for number, (run, (_, stopped)) in enumerate(zip(self._runs, self._times, strict=True)):
+            finished = run.operations[self._examined[number] :]
+            self._examined[number] += len(finished)
+            for operation in finished:
+                if operation.returned is not None:
+                    self._acked.add(operation.called, operation.returned)
+                    if operation.returned <= stopped:
+                        self._gaps[number].add(operation.returned)
 
 
 def _as_waiting_writers(requests: list[TimedRequest]) -> list[TimedRequest]:

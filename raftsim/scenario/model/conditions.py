@@ -325,8 +325,7 @@ class Latency:
 
     def _duration_s(self, view: ObservedState) -> float | None:
         history = view.server_groups.history
-        latencies = history.client_results[self.client].latencies(history.since(self.since))
-        return latencies[min(len(latencies) - 1, int(self.quantile * len(latencies)))] if latencies else None
+        return history.client_results[self.client].latency(history.since(self.since), self.quantile)
 
 
 @dataclass(frozen=True, slots=True)

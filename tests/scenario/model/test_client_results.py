@@ -1,7 +1,15 @@
-"""The longest outage that a group of clients sees."""
+"""The longest outage and the latencies that a group of clients sees."""
+
+from itertools import pairwise
+from math import inf
+from random import Random
+
+import pytest
 
 from raftsim.check import Operation
+from raftsim.scenario import Cluster
 from raftsim.scenario.model.client_results import ClientGroupResults
+from tests.call_count import counted_calls
 
 
 class FakeShift:
@@ -11,8 +19,12 @@ class FakeShift:
 
     def __init__(self, *answers: float) -> None:
         self.operations = [Operation("c", "put", "k", time, None, time - 0.1, time) for time in answers]
+        self.failed: list[tuple[float, float]] = []
 
     def stop(self) -> None: ...
+
+    def unanswered(self) -> list[tuple[float, float]]:
+        return self.failed
 
     def history(self) -> list[Operation]:
         return self.operations
@@ -27,3 +39,45 @@ def test_longest_gap_excludes_stopped_periods() -> None:
     assert crowd.longest_gap(0.0) == 8.0  # between 7 and 15; no client was working from 5 to 6
     assert crowd.longest_gap(15.5) == 4.5
     assert crowd.acked(1.5) == 4
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_results_match_a_computation_from_the_whole_history(seed: int) -> None:
+    rng = Random(seed)
+    now = 0.0
+    shift = FakeShift()
+    group = ClientGroupResults("c", lambda _: shift, lambda: now)
+    assert (group.longest_gap(0.0), group.latency(0.0, 0.5)) == (0.0, None)
+    for _ in range(150):
+        now += rng.choice([0, 1, 1, 2, rng.randrange(30)])
+        called = max(0.0, now - rng.randrange(9))
+        if rng.random() < 0.2:
+            shift.failed.append((called, rng.choice([now, inf])))
+        else:
+            returned = max(called, now - rng.choice([0, 0, 0, 3]))  # sometimes out of order
+            shift.operations.append(Operation("c", "put", "k", 1, None, called, returned))
+        since, quantile = rng.choice([0.0, min(5.0, now), rng.randint(0, int(now))]), rng.choice([0.5, 0.9, 1.0])
+        responses = sorted(operation.returned for operation in shift.operations)
+        times = [*([since] if since else []), *(time for time in responses if time >= since), now]
+        assert group.longest_gap(since) == max((after - before for before, after in pairwise(times)), default=0)
+        calls = [(operation.called, operation.returned) for operation in shift.operations]
+        calls += [(start, min([now, *(time for time in responses if time >= end)])) for start, end in shift.failed]
+        latencies = sorted(end - start for start, end in calls if start >= since)
+        expected = latencies[min(len(latencies) - 1, int(quantile * len(latencies)))] if latencies else None
+        assert group.latency(since, quantile) == expected
+
+
+@pytest.mark.parametrize("name", ["unavailable", "latency"])
+def test_condition_does_not_examine_earlier_operations_again(name: str) -> None:
+    cluster = Cluster.simulated(1, clients=[{"name": "app", "rate": "200/s"}])
+    condition = {name: {"client": "app", "max": "5s"}}
+
+    def calls_after(acked: int) -> int:
+        cluster.until({"client": "app", "acked": f">= {acked}"})
+        assert cluster.holds(condition)
+        with counted_calls() as calls:
+            assert cluster.holds(condition)
+        return calls.total
+
+    early = calls_after(30)
+    assert calls_after(300) < 1.2 * early
