@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator
-from dataclasses import asdict, replace
+from dataclasses import fields, replace
 from typing import Final
 
 from raftsim.trace.event_json import compact
 from raftsim.trace.events import COMMIT, DELIVER, DROP, DUPLICATE, SEND
 from raftsim.trace.file import TraceReader
 from raftsim.trace.highlights import highlights
+from raftsim.trace.record import Record
 
 NEAR_S: Final = 0.25  # Maximum time between a highlight and a retained message.
+_KEYS: Final = tuple(field.name for field in fields(Record))
 
 
 def excerpt(path: str) -> Iterator[str]:
@@ -32,7 +34,8 @@ def excerpt(path: str) -> Iterator[str]:
                 omitted.add(record.seq)
             elif record.kind not in (DELIVER, DROP, DUPLICATE) or cause not in omitted:
                 seq += 1
-                yield compact({**asdict(record), "seq": seq, "cause": new_seqs[cause] or None})
+                values = {key: getattr(record, key) for key in _KEYS}  # `asdict` would copy every nested value.
+                yield compact({**values, "seq": seq, "cause": new_seqs[cause] or None})
                 new_seqs.append(seq)
                 continue
             new_seqs.append(new_seqs[cause])

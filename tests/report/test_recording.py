@@ -12,6 +12,7 @@ from raftsim.report import recording as recordings
 from raftsim.report.recording import recording
 from raftsim.trace.events import DELIVER, SEND
 from raftsim.trace.excerpt import excerpt
+from tests.call_count import counted_calls
 from tests.trace import runs
 
 
@@ -47,3 +48,11 @@ def test_excerpt_is_a_valid_trace(trace: Path, tmp_path: Path) -> None:
         if record.kind == "role" and record.fields["role"] == "leader":
             assert cause is not None
             assert cause.kind == DELIVER
+
+
+def test_excerpt_costs_little_more_than_reading_the_trace_twice(trace: Path) -> None:
+    with counted_calls() as reading:
+        runs.read(trace)
+    with counted_calls() as shortening:
+        list(excerpt(str(trace)))
+    assert shortening.total < 2.5 * reading.total
