@@ -21,6 +21,7 @@ T = TypeVar("T")
 
 SLICE_S: Final = 0.002
 TURN_S: Final = 0.1
+_MAX_COMPETING_JOBS: Final = 32  # Each new slice wakes all of them, so any further new jobs wait in a queue.
 
 
 class CpuClock(Protocol):
@@ -37,6 +38,7 @@ class TimeSlices:
         self._clock: CpuClock = clock or time
         self._left_s = SLICE_S  # time left in this iteration's slice for new jobs
         self._renewal = asyncio.Event()
+        self._admission = asyncio.Semaphore(_MAX_COMPETING_JOBS)
         self._turn = asyncio.Lock()
 
     async def run(self, work: Slices[T]) -> T:
@@ -44,12 +46,13 @@ class TimeSlices:
         with closing(work):
             result = None
             used_s = 0.0
-            while result is None and used_s < SLICE_S:
-                while self._left_s <= 0:
-                    await self._renewal.wait()
-                before_s = self._left_s
-                result = self._begin(work)
-                used_s += before_s - self._left_s
+            async with self._admission:
+                while result is None and used_s < SLICE_S:
+                    while self._left_s <= 0:
+                        await self._renewal.wait()
+                    before_s = self._left_s
+                    result = self._begin(work)
+                    used_s += before_s - self._left_s
             while result is None:
                 async with self._turn:
                     until = self._clock.thread_time() + TURN_S

@@ -11,6 +11,7 @@ import pytest
 from raftsim.machine.base import Slices
 from raftsim.network import time_slices
 from raftsim.network.time_slices import TimeSlices
+from tests.call_count import counted_calls
 
 
 def busy(ms: float, name: str = "") -> Slices[str]:
@@ -102,3 +103,13 @@ async def test_long_jobs_take_turns(monkeypatch: pytest.MonkeyPatch, load: int) 
     assert max(map(len, iterations)) <= 16
     turns = [(name, len(list(steps))) for name, steps in groupby("".join(iterations))]
     assert turns[3:6] == [("b", 32), ("a", 32), ("b", 32)]  # after each job's first slice
+
+
+async def test_cost_of_a_short_job_does_not_depend_on_how_many_are_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def calls_per_job(count: int) -> float:
+        cpu, slices = FakeCpu(monkeypatch, load=1), TimeSlices()
+        with counted_calls() as calls:
+            await asyncio.gather(*(slices.run(cpu._job("a", 2)) for _ in range(count)))
+        return calls.total / count
+
+    assert await calls_per_job(1000) < 1.3 * await calls_per_job(100)
