@@ -175,6 +175,8 @@ def watch_misses_snapshot() -> None:
     Source: Nomad's blocking queries (a restore abandons the state store, which wakes every watcher)
     """
     edit(WithContinuity, "restore", ("self.watches.state_replaced()", "pass"))
+    is_from_snapshot = "self._raft.snapshot and self._raft.snapshot.index == applied"
+    edit(ReadRequests, "settle", ("and advanced:", f"and advanced and not ({is_from_snapshot}):"))
 
 
 @with_reproducer(promises.watcher_behind_snapshot)

@@ -28,7 +28,7 @@ from raftsim.sim.world import World
 from raftsim.storm.promises.check_names import PROMPT_RESPONSES, WATCHES
 from raftsim.storm.promises.received import Promises, Received, Report, quoted_command
 from raftsim.storm.rules import ROUNDING_S
-from raftsim.trace.events import FAULT, RESUME, Event
+from raftsim.trace.events import FAULT, RESTORE, RESUME, Event
 
 _LEADER_STAGES: Final = (PROPOSED, READING, QUEUED)
 
@@ -40,6 +40,7 @@ class _Watch:
     deadline: float  # by the server's clock
     applied_index: int = -1  # when the query was last repeated
     result: dict[str, Any] | None = None  # from that time
+    snapshot_index: int = -1  # the query's index in the last snapshot that its server installed
 
 
 class Waiting(Promises):
@@ -51,6 +52,14 @@ class Waiting(Promises):
         self._disturbed_at = -inf
         world.listeners[RESUME].append(self._on_disturbance)
         world.listeners[FAULT].append(self._on_disturbance)
+        world.listeners[RESTORE].append(self._on_snapshot)
+
+    def _on_snapshot(self, event: Event) -> None:
+        """A snapshot wakes every query, even one whose index only grew because of other variables."""
+        for received, watch in self._watches.items():
+            query, node = received.request, received.node
+            if received.server == event.node and node.layers.is_standard and isinstance(query, Query):
+                watch.snapshot_index = node.continuity.query(query.query)["index"]
 
     def _on_disturbance(self, event: Event) -> None:
         self._disturbed_at = event.time
@@ -101,8 +110,9 @@ class Waiting(Promises):
             watch.applied_index = node.applied_index
             earlier, result = watch.result, node.continuity.query(query.query)
             watch.result = result
-            assert query.after is not None
-            if (index := result["index"]) > query.after and _has_changed(earlier, result, query.after):
+            index, after = result["index"], query.after
+            assert after is not None
+            if watch.snapshot_index > after or (index > after and _has_changed(earlier, result, after)):
                 problem = f"didn't wake a query that was waiting for a change after index {query.after}"
                 self._report(WATCHES, received.server, f"{problem}, although it has the change at index {index}")
 
