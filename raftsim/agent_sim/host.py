@@ -35,6 +35,7 @@ class Environment:
     raft_factory: RaftFactory | None = None
     logs: LogRouter = field(default_factory=LogRouter)
     processes: list[Process] = field(default_factory=list)
+    running: set[str] = field(default_factory=set)  # the names of the hosts that have a process
 
 
 class Host:
@@ -64,6 +65,7 @@ class Host:
         self._starts += 1
         self.process = Process(self, self._process_seed, environment.logs, main)
         environment.processes.append(self.process)
+        environment.running.add(self.name)
         return self.process
 
     @property
@@ -90,6 +92,7 @@ class Host:
         assert self.process is not None
         self.exit_code = self.process.exit_code
         self.process = None
+        self._environment.running.discard(self.name)
         self.clock.cancel()
 
     @property

@@ -184,6 +184,10 @@ class AgentWorld:
     def names(self) -> tuple[str, ...]:
         return tuple(self.servers)
 
+    def running_servers(self) -> list[AgentHost]:
+        """Return the servers that have a process, in no particular order, without examining the others."""
+        return [self.servers[name] for name in self._environment.running if name in self.servers]
+
     @property
     def digest(self) -> str:
         return self.recorder.digest

@@ -60,8 +60,10 @@ def replace_server(cluster, number):
     cluster.write("x", str(number))
 
 
-def test_servers_that_have_left_add_no_work_to_an_event():
-    cluster = Cluster.simulated(1)
+@pytest.mark.parametrize("tier", ["protocol", "agent"])
+def test_servers_that_have_left_add_no_work_to_an_event(tier, request):
+    cluster = Cluster.simulated(1, tier=tier)
+    request.addfinalizer(cluster.close)
 
     def calls_while_idle():
         cluster.run("20s")  # The leader stops contacting the servers that it removed.

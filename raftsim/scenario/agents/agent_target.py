@@ -64,7 +64,7 @@ class AgentTarget:
         self.reference = self.faults.reference
         self.samples = None if self.reference is None else self.reference.samples
         self._statuses: dict[str, ServerStatus | None] = {}
-        self._status_keys: list[object] = []
+        self._status_keys: dict[str, object] = {}
         self._digest = Digest() if digested else None
         observers = [self._digest, *observers] if self._digest else list(observers)
         if observers:
@@ -111,18 +111,17 @@ class AgentTarget:
     def statuses(self) -> Mapping[str, ServerStatus | None]:
         self.discard_statuses()
         hosts = self._world.servers
-        status_keys = [*map(_status_key, hosts.values())]
-        if status_keys != self._status_keys:
+        status_keys = {host.name: _status_key(host) for host in self._world.running_servers()}
+        if status_keys != self._status_keys or len(hosts) != len(self._statuses):
             self._status_keys = status_keys
-            self._statuses = {
-                name: _status(host) if key else None
-                for (name, host), key in zip(hosts.items(), status_keys, strict=True)
-            }
+            self._statuses = {name: _status(host) if status_keys.get(name) else None for name, host in hosts.items()}
         return self._statuses
 
     def discard_statuses(self) -> None:
         """Give new processes their first turn, because steps expect that a restart takes no time."""
         self._check()
+        if all(host.agent is not None for host in self._world.running_servers()):
+            return
         for host in self._world.servers.values():
             if host.agent is None and host.process is not None and not host.process.is_paused:
                 host.process.turn()
