@@ -59,6 +59,9 @@ class Adapter(Protocol):
     def read_fingerprint(self, data: bytes) -> dict[str, Any]:
         """Return a fingerprint's fields as plain data, which is equal for equal states."""
 
+    def check_fingerprint(self, data: bytes) -> None:
+        """Raise an exception if the state couldn't be restored. This is faster than a restore, but finds less."""
+
     def read_snapshot(self, snapshot: bytes) -> dict[str, Any]:
         """Return a snapshot's fields as plain data."""
 

@@ -12,6 +12,7 @@ they're loaded when a class is first used.
   until they're used.
 - `snapshot_format.py` splits a state into records, and `capture.py` copies them before the state changes.
   `snapshot_reader.py` restores and checks them. `field_defaults.py` lets an older class skip unused fields.
+- `fingerprint.py` encodes a state quickly, for the simulator's comparisons.
 - `examples.py` derives arguments from the values in `choices.py`, and `extremes.py` explains the extreme ones.
 
 A server only knows the `Machine` protocol. `machine/plain_class.py` lets other code apply the adapter without importing

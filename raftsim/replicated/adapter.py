@@ -12,7 +12,7 @@ from raftsim.replicated import methods
 from raftsim.replicated.capture import Capture
 from raftsim.replicated.decoded_calls import DecodedCalls
 from raftsim.replicated.examples import sample_requests
-from raftsim.replicated.fingerprint import fingerprint, read_fingerprint
+from raftsim.replicated.fingerprint import check_fingerprint, fingerprint, read_fingerprint
 from raftsim.replicated.methods import QUERY, Method
 from raftsim.replicated.rejections import lost_in_transit
 from raftsim.replicated.schema import methods_of
@@ -173,6 +173,9 @@ class ClassAdapter:
 
     def read_fingerprint(self, data: bytes) -> dict[str, Any]:
         return read_fingerprint(self._class, data)
+
+    def check_fingerprint(self, data: bytes) -> None:
+        check_fingerprint(self._class, data)
 
     def read_snapshot(self, snapshot: bytes) -> dict[str, Any]:
         fields: dict[str, Any] = run_to_completion(SnapshotReader([snapshot]).read(Any))

@@ -162,7 +162,7 @@ def to_builtins(value: object) -> Any:
 
 def _convert(plain: object, hint: Any) -> Any:
     try:
-        return msgspec.convert(plain, hint, builtin_types=(bytes,), dec_hook=_decode_collection)
+        return msgspec.convert(plain, hint, builtin_types=(bytes,), dec_hook=decode_collection)
     except msgspec.ValidationError as error:
         raise ValueError(str(error)) from None
 
@@ -175,7 +175,7 @@ def encode_collection(value: object) -> object:
     return list(value)
 
 
-def _decode_collection(hint: Any, plain: object, convert: Callable[[object, Any], Any] = _convert) -> object:
+def decode_collection(hint: Any, plain: object, convert: Callable[[object, Any], Any] = _convert) -> object:
     stored = builtin_equivalent(hint)
     if stored is hint:
         raise TypeError(f"{hint!r} can't be stored")
@@ -184,7 +184,7 @@ def _decode_collection(hint: Any, plain: object, convert: Callable[[object, Any]
 
 def decode_json_collection(hint: Any, plain: object) -> object:
     """Build a `deque` or `Counter` from JSON, where bytes and numeric keys are strings."""
-    return _decode_collection(hint, plain, partial(msgspec.convert, str_keys=True, dec_hook=decode_json_collection))
+    return decode_collection(hint, plain, partial(msgspec.convert, str_keys=True, dec_hook=decode_json_collection))
 
 
 def _pack_big_integer(number: int) -> object:
