@@ -25,14 +25,14 @@ from raftsim.machine.base import (
     run_to_completion,
     snapshot_check,
 )
-from raftsim.machine.differences import result_text, state_difference
+from raftsim.machine.differences import fingerprint_difference, result_text, state_difference
 from raftsim.machine.plain_class import adapter_in
 from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
 from raftsim.server.requests import BAD_RESULT, OK, Command
 from raftsim.sim.hash_seed_check import NOT_REPLAYED, hash_seed_dependence
 from raftsim.sim.machine_history import History, Replacement, describe_request, perform, unwrap_result
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
-from raftsim.sim.skipped_snapshots import Replay, Replica, reload
+from raftsim.sim.skipped_snapshots import Checkpoints, Replay, Replica, is_restorable, reload
 from raftsim.sim.state_audit import Fingerprint, StateAudit, state_or_none
 from raftsim.sim.versions import Versions
 from raftsim.trace.command_text import unwrap_command
@@ -67,6 +67,7 @@ class Reference:
         self.versions = None if new_previous is None else Versions(new_previous, new_machine, self._fail, self.refusals)
         self._audit = StateAudit(self._machine, new_machine)
         self._adapter = adapter_in(self._machine)
+        self._checkpoints = Checkpoints(self._audit, self._adapter)
         self._adaptive_threshold = 0  # see `adapt_snapshots`
         self._has_skipped_snapshots = False
         self._servers: dict[str, ComparedMachine] = {}
@@ -110,7 +111,7 @@ class Reference:
     def adapt_snapshots(self, threshold_entries: int) -> None:
         """Let servers with this threshold skip most snapshots of a large plain class, unless they run two versions.
 
-        `check_final_states` and `missed_snapshot` then find the bugs that those snapshots would have revealed.
+        `compare_checkpoint`, `check_final_states`, and `missed_snapshot` then look for what those would have revealed.
         """
         if self.versions is None:
             self._adaptive_threshold = threshold_entries
@@ -129,15 +130,33 @@ class Reference:
         usual_lag = 0 if is_first else 2 * self._max_in_flight
         return self.index - index >= self._adaptive_threshold + usual_lag and self.snapshot_interval() > 0
 
-    def check_final_states(self, names: Iterable[str] | None = None) -> None:
-        """Make up for skipped snapshots. Call this before the run ends, or these servers discard their states."""
+    def check_final_states(self, names: Iterable[str] | None = None) -> bool:
+        """Make up for skipped snapshots, and return whether that found a problem.
+
+        Call this before the run ends, or these servers discard their states.
+        """
         if self._ended or not self._has_skipped_snapshots:
-            return
+            return False
         servers = [self._servers[name].replica() for name in names or self._servers if name in self._servers]
         replicas = [each for each in servers if each.applied not in (0, self._compared_indexes.get(each.name))]
         self._compared_indexes |= {each.name: each.applied for each in replicas}
         if replicas and (problem := Replay(self._new_machine, self._work).first_problem(replicas)):
             self._fail(*problem)
+        return self._has_failed
+
+    def compare_checkpoint(self, name: str, fingerprint: Fingerprint, index: int, data: bytes) -> None:
+        """Check a server's state, if the reference has a checkpoint at this index."""
+        if self._ended or index not in self._checkpoints.fingerprints or self._work[index] != data:
+            return
+        actual, expected = fingerprint.current(), self._checkpoints.fingerprints[index]
+        if expected is not None and actual == expected:
+            return
+        if difference := fingerprint_difference(self._adapter, actual, expected):
+            self.check_final_states([name])  # This finds the command that caused it, unless a replay happens to agree.
+            cause = "the same commands produce different states"
+            self._fail(name, f"{name} differs from another replica by index {index}: {difference}: {cause}")
+        elif not is_restorable(self._adapter, actual):
+            self.check_final_states([name])
 
     def reload(self, name: str, machine: Machine) -> None:
         """Restore a server's state machine from its own snapshot."""
@@ -161,6 +180,8 @@ class Reference:
             self._known_results.add((data, repr(expected)))
             self._work[index] = data
             self.index = index
+            if self.snapshot_interval():
+                self._checkpoints.applied(index)
         if index in self._results:
             expected = unwrap_result(data, self._results[index])
             if not self._is_from_previous_version(data, actual):
@@ -390,6 +411,7 @@ class ComparedMachine:
                     with suppress(*USER_ERRORS):  # A failed query doesn't stop a server.
                         self._compared_query(query)
         self._reference.check_state(self._name, self._machine, index, data, restored=self._restored)
+        self._reference.compare_checkpoint(self._name, self._fingerprint, index, data)
         if 0 < self._reload_index <= index:
             self._reference.reload(self._name, self._machine)
             self._note_restore()

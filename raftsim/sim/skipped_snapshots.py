@@ -1,20 +1,25 @@
 """Finds what frequent snapshots would have found, in a run that skipped them because its plain class was large.
 
-Snapshots show that replicas differ, or that a state can't be saved and restored. This module checks both on a replay
-of the whole history, and then bisects the history for the command that's to blame.
+Snapshots show that replicas differ, or that a state can't be saved and restored. `Checkpoints` looks for both during
+the run, with fingerprints. `Replay` checks both on a replay of the whole history, and then bisects the history for the
+command that's to blame.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from raftsim.machine.base import Machine, run_to_completion
-from raftsim.machine.differences import fingerprint_difference, fingerprint_or_none, state_of
-from raftsim.machine.plain_class import adapter_in, without_sessions
+from raftsim.machine.differences import fingerprint_or_none, state_difference, state_of
+from raftsim.machine.plain_class import Adapter, adapter_in, without_sessions
 from raftsim.machine.user_errors import USER_ERRORS, describe_error
 from raftsim.sim.machine_history import History, describe_request, perform
+from raftsim.sim.state_audit import StateAudit, state_or_none
+
+_CHECKPOINT_BYTES_PER_COMMAND: Final = 8 << 10  # Checking this much takes about as long as simulating a command.
+_KEPT_CHECKPOINTS: Final = 8
 
 
 class Replica(NamedTuple):
@@ -39,6 +44,39 @@ def reload(machine: Machine) -> BaseException | None:
     except USER_ERRORS as error:
         return error
     return None
+
+
+def is_restorable(adapter: Adapter | None, fingerprint: bytes | None) -> bool:
+    if adapter is None or fingerprint is None:
+        return False
+    try:
+        adapter.check_fingerprint(fingerprint)
+    except USER_ERRORS:
+        return False
+    return True
+
+
+class Checkpoints:
+    """The reference's latest `fingerprints` by index, at intervals that keep their cost per command constant.
+
+    A fingerprint is None if the state doesn't seem to be restorable.
+    """
+
+    def __init__(self, audit: StateAudit, adapter: Adapter | None) -> None:
+        self.fingerprints: dict[int, bytes | None] = {}
+        self._audit = audit
+        self._adapter = adapter
+        self._commands = 0  # since the last checkpoint
+
+    def applied(self, index: int) -> None:
+        self._commands += 1
+        if self._commands < self._audit.size_bytes // _CHECKPOINT_BYTES_PER_COMMAND:
+            return
+        self._commands = 0
+        fingerprint = self._audit.fingerprint
+        self.fingerprints[index] = fingerprint if is_restorable(self._adapter, fingerprint) else None
+        if len(self.fingerprints) > _KEPT_CHECKPOINTS:
+            del self.fingerprints[min(self.fingerprints)]
 
 
 class Replay:
@@ -111,5 +149,13 @@ class Replay:
 
 
 def _difference(actual: Machine, expected: Machine) -> str:
-    adapter = adapter_in(actual)
-    return fingerprint_difference(adapter, fingerprint_or_none(adapter), fingerprint_or_none(adapter_in(expected)))
+    """Return "" if the states are equal, or if the expected one can't be saved."""
+    if fingerprint_or_none(adapter_in(actual)) == fingerprint_or_none(adapter_in(expected)):
+        return ""
+    if (expected_state := state_or_none(expected)) is None:
+        return ""
+    try:
+        state = state_of(actual)
+    except USER_ERRORS as error:
+        return f"its state can't be saved ({describe_error(error)})"
+    return "" if state == expected_state else state_difference(actual, state, expected_state)

@@ -116,9 +116,14 @@ class StateAudit:
     def fingerprint(self) -> bytes | None:
         return self._fingerprint.current()
 
+    @property
+    def size_bytes(self) -> int:
+        """The size of the last fingerprint that was taken."""
+        return self._fingerprint.size_bytes
+
     def interval(self) -> int:
         """Return how many commands should share the cost of encoding a large plain class. It's 0 for other states."""
-        size_bytes = self._fingerprint.size_bytes
+        size_bytes = self.size_bytes
         return 0 if size_bytes <= _LARGE_STATE_BYTES else min(size_bytes // _BYTES_PER_REQUEST, _LIVE_THRESHOLD)
 
     def note_replacement(self) -> None:

@@ -118,13 +118,17 @@ def _show_line(line: Line) -> None:
 
 
 def _end_example(cluster: TestedCluster, test_name: str, outer_error: BaseException | None) -> None:
-    error = sys.exception()
-    if error is outer_error:
-        evidence_totals.add_example(test_name, cluster._recorder.total())
-    elif is_failure(error):
-        evidence_totals.add_failure(test_name)
-    cluster._recorder.warn_about_truth_values()
-    cluster.close()
+    try:
+        if sys.exception() is outer_error:
+            cluster._check_final_states()  # A test that uses the `clusters` strategy may never call `verify`.
+    finally:
+        error = sys.exception()
+        if error is outer_error:
+            evidence_totals.add_example(test_name, cluster._recorder.total())
+        elif is_failure(error):
+            evidence_totals.add_failure(test_name)
+        cluster._recorder.warn_about_truth_values()
+        cluster.close()
 
 
 def record_events(evidence: Evidence) -> None:

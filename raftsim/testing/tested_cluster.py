@@ -70,9 +70,7 @@ class TestedCluster(Cluster):
 
     def check_expectations(self) -> None:
         """Check the conditions in `expect`. Unlike `finish`, this allows faults that had no effect in this example."""
-        if (reference := self._context.target.reference) is not None:
-            reference.check_final_states()  # `verify` only does this if a command was acknowledged.
-            self._context.view()
+        self._check_final_states()  # `verify` only does this if a command was acknowledged.
         for condition in self._scenario.expect:
             try:
                 run_until_complete(expect(self._context, (condition,), "expect"))
@@ -88,6 +86,11 @@ class TestedCluster(Cluster):
         super().finish()
         for condition in self._scenario.expect:
             self._recorder.add_check("expect", condition.text)
+
+    def _check_final_states(self) -> None:
+        reference = self._context.target.reference
+        if reference is not None and reference.check_final_states():
+            self._context.view()  # This raises the violation.
 
     def _run_storm(self, steps: Iterable[Step]) -> None:
         table = self._context.fault_table

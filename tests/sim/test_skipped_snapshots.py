@@ -1,16 +1,18 @@
-"""A command on a large class doesn't encode its state, and a simulation still finds each kind of bug in it."""
+"""A command on a large class rarely encodes its state, and a simulation still finds each kind of bug in it."""
 
 from collections import Counter
 from dataclasses import dataclass, field
 from uuid import uuid4
 
 import pytest
+from hypothesis import Phase, given, settings
 
 from raftsim.replicated import Call, Replicated, command, query
 from raftsim.replicated.adapter import ClassAdapter
 from raftsim.scenario import Cluster, InvariantBroken
 from raftsim.server.compaction import Compaction
-from raftsim.testing import ClusterStateMachine, simulate
+from raftsim.sim import skipped_snapshots
+from raftsim.testing import ClusterStateMachine, clusters, simulate
 
 LARGE = 100  # records of 1 kB
 RARE = -1  # the only argument that triggers a bug
@@ -97,6 +99,34 @@ class HiddenEffect(HiddenResult):
         return number
 
 
+class HiddenType(HiddenResult):
+    """Only a restored server stores a value of the wrong type."""
+
+    def result(self, number):
+        if number == 1000:
+            self.texts["rare"] = "text" if self.hidden else None
+        return number
+
+
+class ResetByRestore(Store):
+    def __post_init__(self):
+        self.texts.pop("rare", None)
+
+    def rare_put(self):
+        self.texts["rare"] = "text"
+
+
+class RefusedByRestore(ResetByRestore):
+    def __post_init__(self):
+        assert "rare" not in self.texts
+
+
+@pytest.fixture
+def no_checkpoints(monkeypatch):
+    """Space the checkpoints as for a much larger state, so that a test's run ends before the first."""
+    monkeypatch.setattr(skipped_snapshots, "_CHECKPOINT_BYTES_PER_COMMAND", 1)
+
+
 @pytest.fixture
 def work(monkeypatch):
     """Count the operations whose cost depends on the state's size."""
@@ -132,23 +162,25 @@ def put(cluster, numbers):
         cluster.send(Call(Store.put, number), within=5, via=leader).unwrap()
 
 
-def past_early_checks(machine, *, grows=False, **head):
+def past_early_checks(machine, *, grows=False, count=LARGE, **head):
     """Return a cluster with a large state, in which the next 60 calls to `put` get no check that takes a snapshot."""
-    cluster = Cluster.simulated(machine=filled(machine, 0 if grows else LARGE), **head)
+    cluster = Cluster.simulated(machine=filled(machine, 0 if grows else count), **head)
     if grows:
         put(cluster, range(3))
-        cluster.send(Call(Store.resize, LARGE), within=5).unwrap()
+        cluster.send(Call(Store.resize, count), within=5).unwrap()
     put(cluster, range(70))
     return cluster
 
 
 @TIERS
 @pytest.mark.parametrize("grows", [False, True])
-def test_commands_dont_encode_a_large_state(tier, grows, work):
-    cluster = past_early_checks(Store, grows=grows, tier=tier)
+@pytest.mark.parametrize("count", [LARGE, 4 * LARGE])
+def test_commands_encode_a_constant_amount_of_a_large_state(tier, grows, count, work):
+    cluster = past_early_checks(Store, grows=grows, tier=tier, count=count)
     work.clear()
     put(cluster, range(50))
-    assert not work
+    assert work.keys() == {"fingerprint"}
+    assert work["fingerprint"] * count <= 2000
     cluster.finish()
 
 
@@ -160,7 +192,7 @@ def test_concurrent_commands_dont_restore_a_large_state(work):
             cluster.attempt({"command": 'put {"number": 99}'}, wait=False)
         cluster.run(1)
     assert cluster.commit_index() > 120
-    assert not work
+    assert work.keys() == {"fingerprint"}
 
 
 def test_commands_in_virtual_time_dont_encode_a_large_state(work):
@@ -211,6 +243,14 @@ def test_a_large_state_still_compacts_its_log_and_adapts_when_it_shrinks(snapsho
     assert len(snapshots) >= 9
 
 
+def test_snapshots_adapt_when_an_unchecked_call_shrinks_the_state(snapshots):
+    cluster = Cluster.simulated(machine=filled(Store, LARGE))
+    for count in [*[LARGE] * 20, 1]:
+        cluster.send(Call(Store.resize, count), within=5).unwrap()
+    put(cluster, range(20))
+    assert snapshots
+
+
 @pytest.mark.parametrize(
     "head",
     [
@@ -259,11 +299,32 @@ def test_a_change_is_found_before_the_next_command_can_overwrite_it(machine, met
         (Unsavable, "can't be stored"),
     ],
 )
+@pytest.mark.usefixtures("no_checkpoints")
 def test_the_end_of_a_run_finds_the_command_that_left_a_wrong_state(machine, message, grows, tier):
     cluster = past_early_checks(machine, grows=grows, tier=tier)
     put(cluster, [RARE, *range(15)])
     with pytest.raises(InvariantBroken, match=f"""after 'put {{"number":-1}}'.*{message}"""):
         cluster.finish()
+
+
+@TIERS
+@pytest.mark.parametrize("machine", [RandomValue, WrongType, Unsavable, RefusedByRestore])
+def test_a_checkpoint_finds_a_wrong_value_before_the_run_ends(machine, tier):
+    cluster = past_early_checks(machine, tier=tier)
+    with pytest.raises(InvariantBroken, match=r"""after 'put {"number":-1}'"""):
+        put(cluster, [RARE, *range(15)])
+    cluster.close()
+
+
+@pytest.mark.usefixtures("no_checkpoints")
+def test_an_example_that_never_calls_verify_still_compares_its_states():
+    @settings(max_examples=1, phases=[Phase.generate], database=None, deadline=None)
+    @given(clusters(filled(RandomValue, LARGE), nodes=3))
+    def example(cluster):
+        put(cluster, [*range(25), RARE, 0])
+
+    with pytest.raises(InvariantBroken, match="different states"):
+        example()
 
 
 @pytest.mark.parametrize("machine", [RandomValue, WrongType])
@@ -299,6 +360,20 @@ def test_a_server_that_missed_a_skipped_snapshot_loses_what_isnt_in_the_fields(m
         [put(cluster, [1000, *range(15)]), cluster.finish()]
 
 
+@pytest.mark.parametrize("has_checkpoints", [False, True])
+@pytest.mark.parametrize(
+    ("machine", "message"), [(HiddenType, "its state can't be saved"), (ResetByRestore, "is missing instead of 'text'")]
+)
+def test_a_difference_that_only_a_snapshot_shows_is_found(machine, message, has_checkpoints, request):
+    if not has_checkpoints:
+        request.getfixturevalue("no_checkpoints")
+    cluster = past_early_checks(machine)
+    restart(cluster, a_follower(cluster))
+    with pytest.raises(InvariantBroken, match=f"{message}.*snapshot is missing"):
+        [cluster.run(5), put(cluster, [1000, *range(15)]), has_checkpoints or cluster.finish()]
+
+
+@pytest.mark.usefixtures("no_checkpoints")
 def test_a_wrong_state_is_found_before_a_restart_discards_it():
     cluster = past_early_checks(HiddenEffect)
     follower = a_follower(cluster)
