@@ -21,4 +21,5 @@ def blocking_query(query: tuple[Any, ...], params: ReadParams, info: ServerInfo)
     if params.index == 0:
         return requests.Query(query, params.stale)
     wait_s = min(params.wait_s, MAX_WAIT_S) if params.wait_s > 0 else MAX_WAIT_S
-    return requests.Query(query, params.stale, params.index, wait_s + info.jitter(wait_s / _JITTER_DIVISOR))
+    wait_s += info.jitter(wait_s / _JITTER_DIVISOR)
+    return requests.Query(query, params.stale, params.index, wait_s, data_only=True)

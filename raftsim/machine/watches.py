@@ -4,9 +4,9 @@ Nothing here knows about commands or queries. The variable table (variable_table
 report their own reads and changes, so a new command or query doesn't have to. A query that read neither of them, such
 as a custom state machine's, is woken by every entry. A snapshot or a restore wakes every query (continuity.py).
 
-Invariant: a query's data changes only after it has been woken. Its "index" may grow earlier, because lists and missing
-variables report the last change to any variable. A query that reads the table or the ACL layer must therefore not
-depend on other state, unless that state only changes together with what it read.
+Invariant: a query's result changes only after it has been woken. A query that reads the table or the ACL layer must
+therefore not depend on other state, unless that state only changes together with what it read. A list or a missing
+variable also reads SHARED_INDEX, which the server omits for queries that don't wait for it (server/read_requests.py).
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from raftsim.machine.variable_validation import ANY_NAMESPACE
 
 Scope = tuple[str, str, str]  # a part of the state: its kind, namespace, and path
 
+SHARED_INDEX: Final[Scope] = ("index", "", "")  # the index of the last change to any variable
 _VARIABLE: Final = "variable"
 _PREFIX: Final = "prefix"
 _ACL: Final[Scope] = ("acl", "", "")
@@ -48,6 +49,10 @@ class Watches:
         if self._reads is not None:
             self._reads.append((_PREFIX, namespace, prefix))
 
+    def shared_index_read(self) -> None:
+        if self._reads is not None:
+            self._reads.append(SHARED_INDEX)
+
     def acl_read(self) -> None:
         if self._reads is not None:
             self._reads.append(_ACL)
@@ -56,6 +61,7 @@ class Watches:
         if not self._waiting:
             return
         namespace, path = key
+        self._wake_scope(SHARED_INDEX)
         self._wake_scope((_VARIABLE, namespace, path))
         for length in [length for length in self._prefix_lengths if length <= len(path)]:
             self._wake_scope((_PREFIX, namespace, path[:length]))

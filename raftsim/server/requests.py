@@ -105,13 +105,15 @@ class Query:
     plain data that is passed to the state machine's `query` method, whose result is the `ok` value.
 
     Setting `after` makes this a blocking query. The result must then be a dict, and it's withheld until its "index" is
-    greater than `after` or `wait_s` seconds have passed.
+    greater than `after` or `wait_s` seconds have passed. A list or a missing variable has the index of the last change
+    to any variable. With `data_only`, which the HTTP API sets, changes to other variables needn't end its wait.
     """
 
     query: tuple[Any, ...]
     stale: bool = False
     after: int | None = None
     wait_s: float = 0.0
+    data_only: bool = False
 
 
 @dataclass(slots=True)

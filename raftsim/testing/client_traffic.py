@@ -18,7 +18,7 @@ from raftsim.testing.storms import PREFIX, StormScope
 from raftsim.testing.tested_cluster import Step, TestedCluster
 
 _SESSION_SHARE: Final = 0.25  # of the examples
-_ABSENT: Final = f"{PREFIX}absent"  # A snapshot with a change to any variable ends a watch on a missing one.
+_ABSENT: Final = f"{PREFIX}absent"  # A change to any variable ends a watch on a missing one.
 _SESSION_PATH: Final = f"{PREFIX}session"
 _OUTAGES: Final = ("crash", "stop")
 _TTL: Final = "10s"  # the minimum

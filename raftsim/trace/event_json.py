@@ -37,6 +37,7 @@ RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "PeerInfo": ("join_id",),
     "Ping": ("probe", "silent"),
     "PlannedChange": ("rule", "address"),
+    "Query": ("data_only",),
     "Restored": ("commit",),
 }
 

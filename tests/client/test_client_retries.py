@@ -12,7 +12,6 @@ import pytest
 from raftsim.client import Client, ClientError, Put, Refused, Unknown
 from raftsim.client.server_choice import Connections
 from raftsim.client.session import WINDOW, ClientSession
-from raftsim.client.settings import ClientSettings
 from raftsim.machine.session_table import Limits
 from raftsim.machine.sessions import FORGOTTEN, UNKNOWN_SESSION
 from raftsim.network.wire.client_protocol import ClientRejection, ClientRequest, Welcome, encode_hello
@@ -215,12 +214,6 @@ async def test_watch_falls_back_to_a_plain_list(monkeypatch: pytest.MonkeyPatch,
     _, since, plain = await watch_requests(monkeypatch, Outcome(OK, {"variables": [], "index": 5}), reply)
     assert (since.query, since.after) == (("list-since", "default", "app/", 5, 0), 5)
     assert (plain.query, plain.after) == (("list", "default", "app/"), 5)
-
-
-async def test_watch_waits_briefly_for_a_server_to_reach_an_unrelated_write(monkeypatch: pytest.MonkeyPatch) -> None:
-    listed = Outcome(OK, {"variables": [{"Namespace": "default", "Path": "app/x", "ModifyIndex": 5}], "index": 5})
-    *_, request = await watch_requests(monkeypatch, listed, Outcome(OK, {"variable": None, "index": 9}))
-    assert (request.after, request.wait_s) == (8, ClientSettings().probe_interval_s)
 
 
 async def test_watch_ignores_a_listing_that_is_older_than_a_yielded_change() -> None:

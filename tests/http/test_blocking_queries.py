@@ -29,7 +29,7 @@ async def test_wait_is_capped_and_jitter_is_bounded(
     server: HttpServer, agent: FakeAgent, target: str, wait: str, least_s: float
 ) -> None:
     query = await asked(server, agent, f"{target}index=18446744073709551615{wait}")
-    assert query.after == 18446744073709551615
+    assert (query.after, query.data_only) == (18446744073709551615, True)
     assert least_s <= query.wait_s <= least_s * 17 / 16
 
 

@@ -46,11 +46,11 @@ def lines_per_write(cluster):
     return lines
 
 
-@pytest.mark.parametrize("after", [None, 1 << 50], ids=["current index", "future index"])
+@pytest.mark.parametrize("options", [{}, {"after": 1 << 50, "data_only": False}], ids=["current index", "future index"])
 @pytest.mark.parametrize("kind", IDLE_QUERIES)
-def test_write_costs_the_same_with_idle_queries(kind, after):
+def test_write_costs_the_same_with_idle_queries(kind, options):
     alone, cluster = WatchedCluster(), WatchedCluster()
-    outcomes = [cluster.block(IDLE_QUERIES[kind](number), after=after) for number in range(1000)]
+    outcomes = [cluster.block(IDLE_QUERIES[kind](number), **options) for number in range(1000)]
     cluster.evaluations.clear()
     assert lines_per_write(cluster) <= 1.1 * lines_per_write(alone)
     assert not cluster.evaluations
@@ -123,12 +123,42 @@ def test_query_that_is_ahead_of_its_server_returns_when_the_server_passes_its_in
     assert outcomes[0].value["index"] == index + 3
 
 
+@pytest.mark.parametrize(
+    "query",
+    [("list", "default", "app/"), ("get", "default", "app/x"), ("list-since", "default", "app/")],
+    ids=["watch of 0.5.0", "query", "watch"],
+)
+def test_rpc_query_returns_when_a_lagging_server_gets_the_one_unrelated_write_that_it_lacks(query):
+    """A watch listed app/x, found it missing at the index of another write, and then moved to the lagging server."""
+    cluster = WatchedCluster()
+    lagging = cluster.followers[0]
+    listed = cluster.write(put("app/x"))["index"]
+    cluster.write(delete_command("default", "app/x", None))
+    cluster.isolate(lagging)
+    index = cluster.write(put("other"))["index"]
+    earlier = (listed, 1) if query[0] == "list-since" else ()
+    outcomes = cluster.block((*query, *earlier), lagging, after=index - 1, data_only=False)
+    assert not outcomes
+    cluster.heal(lagging)
+    assert [outcome.value["index"] for outcome in outcomes] == [index]
+
+
+def test_writes_elsewhere_cost_nothing_for_a_watch_or_an_existing_variable():
+    cluster = WatchedCluster()
+    index = cluster.write(put("watched"))["index"]
+    for query in [("get", "default", "watched"), ("list-since", "default", "watched", index, 1)]:
+        cluster.block(query, data_only=False)
+    cluster.evaluations.clear()
+    cluster.write(put("busy"))
+    assert not cluster.evaluations
+
+
 def test_watch_starts_to_wait_although_other_variables_changed_since_its_list():
     cluster = WatchedCluster()
     index = cluster.write(put("watched"))["index"]
     cluster.write(put("busy"))
     assert cluster.block(("list", "default", "watched"), after=index)  # as in Nomad
-    outcomes = cluster.block(("list-since", "default", "watched", index, 1), after=index)
+    outcomes = cluster.block(("list-since", "default", "watched", index, 1), after=index, data_only=False)
     cluster.write(put("busy"))
     assert not outcomes
     deleted = cluster.write(delete_command("default", "watched", None))["index"]

@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from raftsim.bughunt.mutants import mutant
-from raftsim.machine import acl_commands, watches
+from raftsim.machine import acl_commands
 from raftsim.machine.acl_machine import POLICIES, TOKENS, WithAcl
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import Token, digest
@@ -24,13 +24,13 @@ from raftsim.machine.variable_commands import (
     release_command,
 )
 from raftsim.machine.variable_table import Part, VariableList, VariableTable
-from raftsim.machine.variables import TOPIC
+from raftsim.machine.variables import TOPIC, Variables
 from raftsim.machine.watches import Watches
-from raftsim.server import change_events, lock_expiry
+from raftsim.server import change_events, lock_expiry, machine_layers
 from raftsim.server.change_events import ANY, EventFilter, Events, Subscriber
 from raftsim.trace.events import RESTORE
 from tests.depth import scaled
-from tests.server.watched_cluster import EVERY_CHANGE, Stream, WatchedCluster, Watcher, events_of
+from tests.server.watched_cluster import Stream, WatchedCluster, Watcher, events_of
 
 STEPS = 150
 MIN_SEEDS = 3
@@ -44,10 +44,9 @@ def uuid(number):
     return f"{number:08d}-2222-3333-4444-555555555555"
 
 
-QUERIES = [
+HTTP_QUERIES = [
     *[("get", namespace, path) for namespace in NAMESPACES for path in PATHS],
     *[("list", namespace, prefix) for namespace in (*NAMESPACES, "*") for prefix in ("", "a/", "a/b", "b")],
-    *[("list-since", namespace, prefix) for namespace in ("default", "*") for prefix in ("", "a/")],
     ("acl", digest(uuid(100))),
     ("acl-token", uuid(0)),
     ("acl-tokens",),
@@ -55,10 +54,16 @@ QUERIES = [
     ("acl-policies",),
     ("autopilot", "index"),
 ]
+RPC_QUERIES = [
+    ("get", "other", "b"),
+    ("list", "other", "b"),
+    *[("list-since", namespace, prefix) for namespace in ("default", "*") for prefix in ("", "a/")],
+]
 FILTERS = [
     EventFilter({topic: frozenset(keys)}, namespace)
     for namespace in (*NAMESPACES, ANY)
     for topic, keys in [
+        (ANY, [ANY]),
         (TOPIC, [ANY]),
         (TOPIC, ["a", "b"]),
         (ANY, ["a/b", "p"]),
@@ -88,10 +93,14 @@ class Run:
         self.lagging = cluster.followers[0]
         self.lagging.node.far_behind = 0
         self.archive = cluster.archive()
-        self.watchers = [Watcher(cluster, query, station) for station in self.stations[:2] for query in QUERIES]
-        events = events_of(cluster.leader)
-        self.all_changes = Stream(events, EVERY_CHANGE)
-        self.streams = [Stream(events, wanted) for wanted in FILTERS]
+        self.watchers = [
+            Watcher(cluster, query, station, data_only=data_only)
+            for station in self.stations[:2]
+            for data_only, queries in ((True, HTTP_QUERIES), (False, RPC_QUERIES))
+            for query in queries
+        ]
+        self.events = events_of(cluster.leader)
+        self.streams = [Stream(self.events, wanted) for wanted in FILTERS]
         self.reached = Counter()  # the steps that changed what a watcher sees
         self.seen = []  # every watcher's data after each step
         for self.number in range(STEPS):
@@ -113,8 +122,10 @@ class Run:
         (step,) = self.rng.choices(list(steps), list(steps.values()))
         before = [watcher.data for watcher in self.watchers]
         happened = step()
-        for reader in [*self.watchers, self.all_changes, *self.streams]:
+        for reader in [*self.watchers, *self.streams]:
             reader.read()
+        behind = [watcher.query for watcher in self.watchers if watcher.is_behind()]
+        assert not behind, f"missed a change: step {self.number}"
         self.seen.append([(watcher.query, watcher.station.id, watcher.data) for watcher in self.watchers])
         for watcher, data in zip(self.watchers, before, strict=True):
             if watcher.data != data:
@@ -186,6 +197,7 @@ class Run:
     def restore(self):
         archive, self.archive = self.archive, self.cluster.archive()
         self.cluster.restore(archive, min_index=self.rng.choice([0, 1000 * self.number]))
+        self.events.reported.append(None)  # Every stream must get a gap.
         return "restore"
 
     def partition(self):
@@ -196,7 +208,6 @@ class Run:
                 self.cluster.world.run(2.5)  # The leader then stops keeping entries for the follower.
             for _ in range(self.rng.choice([0, 4, 8])):
                 self.cluster.write(put_command(*self.key(), {"step": str(self.number)}, None, 0))
-                self.all_changes.read()
                 for stream in self.streams:
                     stream.read()
             return "put"
@@ -221,10 +232,38 @@ def _small_limits(monkeypatch):
     monkeypatch.setattr(change_events, "MAX_BATCHES", 8)
 
 
+class WakesEverything:
+    """A replacement for `Watches` that shares no code with it, and ignores what the state reports."""
+
+    def __init__(self):
+        self.woken = {}
+        self._waiting = {}
+
+    def run(self, read, query):
+        return read(query), set()
+
+    def add(self, number, _scopes):
+        self.woken.pop(number, None)
+        self._waiting[number] = None
+
+    def remove(self, number):
+        self.woken.pop(number, None)
+        del self._waiting[number]
+
+    def applied(self, _index):
+        self.woken.update(self._waiting)
+
+    def _ignore(self, *_):
+        pass
+
+    variable_read = prefix_read = shared_index_read = acl_read = _ignore
+    variable_changed = acl_changed = state_replaced = await_index = _ignore
+
+
 @cache
 def waking_everything(seed):
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Watches, "run", lambda _, read, query: (read(query), {watches._UNKNOWN}))
+        patch.setattr(machine_layers, "Watches", WakesEverything)
         patch.setattr(VariableList, "is_unchanged", lambda *_: False)
         run = Run(seed)
     return run.seen, run.cluster.evaluations.total()
@@ -237,7 +276,7 @@ def compare(seed):
         for watcher, expected_watcher in zip(seen, expected, strict=True):
             assert watcher == expected_watcher, f"missed a change: seed {seed}, step {number}"
     for stream in run.streams:
-        expected = [change for change in run.all_changes.received if change is None or selects(stream.wanted, change)]
+        expected = [change for change in run.events.reported if change is None or selects(stream.wanted, change)]
         assert stream.received == expected, f"missed a change: seed {seed}, {stream.wanted}"
     assert run.cluster.evaluations.total() < evaluations
     return run
@@ -254,7 +293,7 @@ def test_indexed_server_reports_what_one_that_wakes_everything_does():
     tokens = {"token creation", "token deletion", "token expiry"}
     policies = {"policy write", "policy deletion", "conditional policy write"}
     states = {"configuration", "restore", "snapshot", "bulk replay", "catching up"}
-    readers = {query[:2] for query in QUERIES} | set(range(len(FILTERS)))
+    readers = {query[:2] for query in HTTP_QUERIES + RPC_QUERIES} | set(range(len(FILTERS)))
     assert variables | locks | tokens | policies | states | readers <= set(reached)
 
 
@@ -267,11 +306,14 @@ BREAKS = {
     "prefixes of equal length": (Watches, "_count_prefix", "if count:", "if change > 0:"),
     "deletion since a list": (VariableList, "is_unchanged", "count == length", "True"),
     "update since a list": (Part, "modified_after", "> index", "> index + 1"),
+    "shared index": (Variables, "_shared_index", "self._table.watches.shared_index_read()", "pass"),
+    "several queries": (Watches, "_wake", "in numbers", "in numbers[:1]"),
     "unknown query": (Watches, "applied", "self._wake_scope(_UNKNOWN)", "pass"),
     "ACL change": (WithAcl, "apply", "self._watches.acl_changed()", "pass"),
     "snapshot": (WithContinuity, "restore", "self.watches.state_replaced()", "pass"),
     "restore": (WithContinuity, "replace", "self.watches.state_replaced()", "pass"),
     "stream's wildcard": (Events, "changed", "in _subjects_of(change)", "in _subjects_of(change)[-1:]"),
+    "every stream": (Events, "changed", "if self._by_subject:", "if change.index % 50:"),
     "stream after a restore": (Events, "replaced", "list(self._subscribers)", "list(self._subscribers)[:1]"),
     "idle stream's position": (Subscriber, "wake", "max(self._number, number)", "self._number"),
 }
@@ -279,10 +321,9 @@ BREAKS = {
 
 @pytest.mark.parametrize("name", BREAKS)
 def test_comparison_fails_with_a_broken_index(name, monkeypatch):
-    for seed in range(MIN_SEEDS):
-        waking_everything(seed)
     owner, method, old, new = BREAKS[name]
     monkeypatch.setattr(mutant, "replace", monkeypatch.setattr)
     mutant.edit(owner, method, (old, new))
+    monkeypatch.setitem(globals(), "waking_everything", waking_everything.__wrapped__)  # A bug would be in both runs.
     with pytest.raises(AssertionError, match="missed a change"):
         list(map(compare, range(MIN_SEEDS)))

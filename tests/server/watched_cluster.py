@@ -7,14 +7,13 @@ from unittest.mock import patch
 
 from raftsim.machine.standard import standard_machine
 from raftsim.raft.roles import LEADER
-from raftsim.server.change_events import ANY, EventFilter, Events, Gap
+from raftsim.server.change_events import Events, Gap
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.operator_restore import restore_steps
 from raftsim.server.requests import OK, Command, Query
 from tests.server import harness
 
 WAIT_S = 600  # longer than any test, so that no timeout hides a missed wakeup
-EVERY_CHANGE = EventFilter({ANY: frozenset({ANY})}, ANY)
 
 
 class WatchedCluster:
@@ -84,34 +83,48 @@ class WatchedCluster:
         assert outcome.kind == OK
         self.catch_up()
 
-    def block(self, query, station=None, after=None):
+    def block(self, query, station=None, after=None, *, data_only=True):
         """Start a blocking query, by default after the current index. Return the list that receives its outcome."""
         station = station or self.leader
         if after is None:
             after = station.node.continuity.query(query)["index"]
-        return station.ask(Query(query, stale=True, after=after, wait_s=WAIT_S))
+        return station.ask(Query(query, stale=True, after=after, wait_s=WAIT_S, data_only=data_only))
 
 
 class Watcher:
-    """A client that repeats a blocking query. `data` is its latest result, without the variables' shared index."""
+    """A client that repeats a blocking query. `data` is its latest result, without any index that it may ignore."""
 
-    def __init__(self, cluster, query, station):
+    def __init__(self, cluster, query, station, *, data_only):
         self.query = query
         self.station = station
         self._cluster = cluster
-        self._accept(station.node.continuity.query(("list", *query[1:]) if query[0] == "list-since" else query))
+        self._data_only = data_only
+        self._accept(self._current())
+
+    def _current(self):
+        query = ("list", *self.query[1:]) if self.query[0] == "list-since" else self.query
+        return self.station.node.layers.acl.query(query)
+
+    def _data(self, result):
+        data = {**result, **{name: list(result[name]) for name in ("variables", "tokens") if name in result}}
+        if self.query[0] == "list-since" or (self._data_only and self.query[0] in ("get", "list")):
+            del data["index"]
+        return data
 
     def _accept(self, result):
         self._index = result["index"]
-        lists = {name: list(result[name]) for name in ("variables", "tokens") if name in result}
-        self.data = {**result, **lists}
-        if self.query[0] in ("get", "list", "list-since"):
-            del self.data["index"]
+        self.data = self._data(result)
         self._block()
+
+    def is_behind(self):
+        """Return whether the server has a newer result. This reads its state directly, without a blocking query."""
+        current = self._current()
+        return current["index"] > self._index and self._data(current) != self.data
 
     def _block(self):
         earlier = (self._index, len(self.data["variables"])) if self.query[0] == "list-since" else ()
-        self._outcomes = self._cluster.block((*self.query, *earlier), self.station, self._index)
+        query = (*self.query, *earlier)
+        self._outcomes = self._cluster.block(query, self.station, self._index, data_only=self._data_only)
 
     def read(self):
         """Take the response if there is one, and wait again."""
@@ -156,8 +169,20 @@ class Stream:
                 self._subscribe()
 
 
+class RecordedEvents(Events):
+    """`reported` has every change that the state machine has reported."""
+
+    def __init__(self):
+        super().__init__()
+        self.reported = []
+
+    def changed(self, change):
+        self.reported.append(change)
+        super().changed(change)
+
+
 def events_of(station):
-    events = Events()
+    events = RecordedEvents()
     station.machine.listen(events)
     station.node.layers.acl.listen(events)
     return events

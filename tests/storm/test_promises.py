@@ -7,6 +7,8 @@ from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.check.violation import InvariantViolated
 from raftsim.machine.session_table import Session
 from raftsim.machine.sessions import register_command, session_command
+from raftsim.machine.variable_commands import delete_command
+from raftsim.machine.watches import Watches
 from raftsim.raft.settings import Settings
 from raftsim.server.membership_requests import MembershipRequests
 from raftsim.server.node_settings import NodeSettings
@@ -56,6 +58,36 @@ def test_blocking_query_may_end_when_its_client_leaves():
     world.hang_up(watch)
     world.run(0.5)
     assert watch.outcome.ok
+
+
+@pytest.mark.parametrize("data_only", [False, True])
+def test_blocking_query_must_report_a_deletion(monkeypatch, data_only):
+    monkeypatch.setattr(Watches, "_wake", lambda *_: None)
+    world, leader, _ = checked_cluster(0)
+    world.request(leader, put("key", "old"))
+    index = world.request(leader, put("other", "newer")).value["index"]
+    world.submit(leader, Query(get("key").query, after=index, wait_s=30, data_only=data_only))
+    world.run(0.5)
+    world.submit(leader, Command(delete_command("default", "key", None)))
+    with pytest.raises(InvariantViolated, match=r"ordered watches.*didn't wake"):
+        world.run(1)
+
+
+def test_only_a_query_for_data_may_ignore_other_variables(monkeypatch):
+    monkeypatch.setattr(Watches, "shared_index_read", lambda *_: None)
+    world, leader, _ = checked_cluster(0)
+
+    def write_while_watching(*, data_only):
+        index = world.request(leader, put("other", "first")).value["index"]
+        watch = world.submit(leader, Query(get("key").query, after=index, wait_s=30, data_only=data_only))
+        world.run(0.5)
+        world.submit(leader, put("other", "second"))
+        world.run(0.5)
+        return watch
+
+    assert write_while_watching(data_only=True).outcome is None
+    with pytest.raises(InvariantViolated, match=r"ordered watches.*didn't wake"):
+        write_while_watching(data_only=False)
 
 
 def test_busy_refusal_needs_a_full_log():

@@ -126,7 +126,7 @@ _RELAY_REPLY_TAG: Final = 6
 REQUESTS: Final = Family[Request](
     "a request",
     Form(1, requests.Command, DATA),
-    Form(_QUERY_TAG, requests.Query, ROW, FLAG, OPTIONAL_NUMBER, SECONDS),
+    Form(_QUERY_TAG, requests.Query, ROW, FLAG, OPTIONAL_NUMBER, SECONDS, unsent=("data_only",)),
     Form(3, requests.ReadMembership, FLAG),
     Form(4, requests.RemovePeer, OPTIONAL_TEXT, OPTIONAL_TEXT),
     Form(5, requests.ChangeMembership, CHANGES, TEXT, later=("",)),

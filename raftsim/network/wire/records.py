@@ -31,12 +31,15 @@ class Form(Generic[T]):
     """The encoding of one dataclass under one tag.
 
     `later` holds defaults for the most recently added fields, which messages from older servers don't include.
+    `unsent` names the last fields if they only matter on the server that sets them. They're decoded as their defaults.
     """
 
-    def __init__(self, tag: int, type: type[T], *columns: Field, later: tuple[Any, ...] = ()) -> None:
+    def __init__(
+        self, tag: int, type: type[T], *columns: Field, later: tuple[Any, ...] = (), unsent: tuple[str, ...] = ()
+    ) -> None:
         self.tag = tag
         self.type = type
-        names = tuple(field.name for field in fields(type))  # type: ignore[arg-type]
+        names = tuple(field.name for field in fields(type) if field.name not in unsent)  # type: ignore[arg-type]
         assert len(names) == len(columns), type
         self.values = _getter(names)
         self.reads = tuple(column.read for column in columns)

@@ -28,7 +28,7 @@ from raftsim.sim.world import World
 from raftsim.storm.promises.check_names import PROMPT_RESPONSES, WATCHES
 from raftsim.storm.promises.received import Promises, Received, Report, quoted_command
 from raftsim.storm.rules import ROUNDING_S
-from raftsim.trace.events import FAULT, RESTORE, RESUME, Event
+from raftsim.trace.events import FAULT, RESUME, Event
 
 _LEADER_STAGES: Final = (PROPOSED, READING, QUEUED)
 
@@ -39,8 +39,6 @@ class _Watch:
 
     deadline: float  # by the server's clock
     applied_index: int = -1  # when the query was last repeated
-    result: dict[str, Any] | None = None  # from that time
-    snapshot_index: int = -1  # the query's index in the last snapshot that its server installed
 
 
 class Waiting(Promises):
@@ -49,20 +47,18 @@ class Waiting(Promises):
     def __init__(self, world: World, report: Report) -> None:
         super().__init__(world, report)
         self._watches: dict[Received, _Watch] = {}
+        self._known_data: dict[Received, object] = {}  # for `data_only` queries, once the server has reached `after`
         self._disturbed_at = -inf
         world.listeners[RESUME].append(self._on_disturbance)
         world.listeners[FAULT].append(self._on_disturbance)
-        world.listeners[RESTORE].append(self._on_snapshot)
-
-    def _on_snapshot(self, event: Event) -> None:
-        """A snapshot wakes every query, even one whose index only grew because of other variables."""
-        for received, watch in self._watches.items():
-            query, node = received.request, received.node
-            if received.server == event.node and node.layers.is_standard and isinstance(query, Query):
-                watch.snapshot_index = node.continuity.query(query.query)["index"]
 
     def _on_disturbance(self, event: Event) -> None:
         self._disturbed_at = event.time
+
+    def on_request(self, received: Received) -> None:
+        query, node = received.request, received.node
+        if isinstance(query, Query) and query.data_only and query.after is not None and node.layers.is_standard:
+            self._has_new_data(received, node.continuity.query(query.query), query.after)
 
     def check(self, pending: Iterable[Received]) -> None:
         """Check one server's requests before it handles a message, when it has finished all earlier work."""
@@ -108,13 +104,25 @@ class Waiting(Promises):
             self._report(WATCHES, received.server, f"kept a blocking query beyond its wait of {query.wait_s:g} s")
         if watch.applied_index != node.applied_index and node.layers.is_standard:  # A custom query may have effects.
             watch.applied_index = node.applied_index
-            earlier, result = watch.result, node.continuity.query(query.query)
-            watch.result = result
-            index, after = result["index"], query.after
-            assert after is not None
-            if watch.snapshot_index > after or (index > after and _has_changed(earlier, result, after)):
+            result = node.continuity.query(query.query)
+            assert query.after is not None
+            is_relevant = not query.data_only or self._has_new_data(received, result, query.after)
+            if is_relevant and (index := result["index"]) > query.after:
                 problem = f"didn't wake a query that was waiting for a change after index {query.after}"
                 self._report(WATCHES, received.server, f"{problem}, although it has the change at index {index}")
+
+    def _has_new_data(self, received: Received, result: dict[str, Any], after: int) -> bool:
+        """Return False if only a write to another variable can have raised the result's index above `after`."""
+        if "variables" in result:
+            variables = list(result["variables"])
+        elif "variable" in result:
+            variables = [result["variable"]] if result["variable"] else []
+        else:
+            return True
+        if received.node.applied_index + received.node.continuity.offset < after:
+            return False  # The client may already have seen what this server has yet to delete.
+        has_changed = self._known_data.setdefault(received, variables) != variables
+        return has_changed or any(variable["ModifyIndex"] > after for variable in variables)
 
     def on_outcome(self, received: Received, outcome: Outcome) -> None:
         request = received.request
@@ -122,6 +130,7 @@ class Waiting(Promises):
             if outcome.reason == BUSY and outcome.detail == "max_uncommitted_bytes" and not outcome.forwarded:
                 self._check_full(received, request)
             return
+        self._known_data.pop(received, None)
         was_waiting = self._watches.pop(received, None) is not None
         may_fail = outcome.reason == STOPPED or not received.node.layers.is_standard
         if was_waiting and outcome.kind != OK and not may_fail:
@@ -136,17 +145,3 @@ class Waiting(Promises):
         if size + len(command.data) <= limit:
             problem = f"refused a {len(command.data)}-byte command as busy"
             self._report(PROMPT_RESPONSES, received.server, f"{problem}, with {size} of {limit} bytes uncommitted")
-
-
-def _has_changed(earlier: dict[str, Any] | None, result: dict[str, Any], after: int) -> bool:
-    """Return whether a result with a later index has news. A write to another variable can also raise its index."""
-    if "variables" in result:
-        variables = result["variables"]
-    elif "variable" in result:
-        variables = [result["variable"]] if result["variable"] else []
-    else:
-        return True
-    if any(variable["ModifyIndex"] > after for variable in variables):
-        return True
-    # That leaves deletions. If the earlier result was older than the client's, the client may have seen them.
-    return earlier is not None and earlier["index"] >= after and {**earlier, "index": result["index"]} != result
