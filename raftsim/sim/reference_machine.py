@@ -72,7 +72,7 @@ class Reference:
         self._has_skipped_snapshots = False
         self._servers: dict[str, ComparedMachine] = {}
         self._compared_indexes: dict[str, int] = {}  # by server, at its last comparison with a replay
-        self._max_in_flight = 0  # client commands
+        self._max_in_flight = 0  # client commands. It decays, so that an old burst doesn't excuse a later lag.
         self._replayed_index = 0
         self._report = report
         self._work: dict[int, bytes | Replacement] = {}  # keyed by index, in order
@@ -299,7 +299,7 @@ class Reference:
         if event.kind == REQUEST:
             if isinstance(subject, Command):
                 self._client_commands[event.node, number] = subject.data
-                self._max_in_flight = max(self._max_in_flight, len(self._client_commands))
+                self._max_in_flight = max(self._max_in_flight - 1, len(self._client_commands))
             return
         data = self._client_commands.pop((event.node, number), None)
         if data is None or subject.kind != OK or subject.reason == BAD_RESULT or self._ended:

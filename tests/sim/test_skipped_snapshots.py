@@ -244,8 +244,8 @@ def test_a_large_state_still_compacts_its_log_and_adapts_when_it_shrinks(snapsho
 
 
 def test_snapshots_adapt_when_an_unchecked_call_shrinks_the_state(snapshots):
-    cluster = Cluster.simulated(machine=filled(Store, LARGE))
-    for count in [*[LARGE] * 20, 1]:
+    cluster = past_early_checks(Store)
+    for count in (LARGE, LARGE, 1):
         cluster.send(Call(Store.resize, count), within=5).unwrap()
     put(cluster, range(20))
     assert snapshots
@@ -358,6 +358,18 @@ def test_a_server_that_missed_a_skipped_snapshot_loses_what_isnt_in_the_fields(m
     cluster.run(5)
     with pytest.raises(InvariantBroken, match=f"""{follower} {message} 'put {{"number":1000}}'.*snapshot is missing"""):
         [put(cluster, [1000, *range(15)]), cluster.finish()]
+
+
+def test_an_earlier_burst_doesnt_make_an_outage_look_like_a_followers_usual_lag():
+    cluster = Cluster.simulated(machine=filled(HiddenResult, LARGE))
+    cluster.wait_for_leader()
+    for _ in range(25):
+        cluster.attempt({"command": 'put {"number": 99}'}, wait=False)
+    put(cluster, range(45))
+    isolate(cluster, a_follower(cluster))
+    cluster.run(5)
+    with pytest.raises(InvariantBroken, match="returned 0 instead of 1"):
+        put(cluster, [1000, 0, 0])
 
 
 @pytest.mark.parametrize("has_checkpoints", [False, True])
