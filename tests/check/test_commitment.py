@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import pytest
 
+from raftsim.check.commitment import Durability
+from raftsim.check.expected_state import ExpectedServer, ExpectedState
 from raftsim.raft.config import of
 from raftsim.raft.log import NOOP, Entry, SnapshotMeta
 from raftsim.raft.messages import AppendReply, Vote, VoteReply
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.server.requests import Command, Outcome
 from raftsim.trace.events import DELIVER, OUTCOME, REQUEST
+from tests.call_count import counted_calls
 from tests.check.story import TALES, Story, Tale, breaks, command, judge, keeps, meta
 
 
@@ -216,3 +219,36 @@ def one_follower_stores_and_another_acknowledges(story):
     story.sync("n1", "n2")
     story.tell("n1", DELIVER, AppendReply(1, "n3", "n1", ok=True, index=2))
     story.commit("n1", 2, LEADER)
+
+
+def acknowledged(count: int) -> tuple[Durability, ExpectedServer]:
+    """Return a checker that has seen n1 acknowledge the commands b"1", b"2", and so on, and a second server."""
+    expected = ExpectedState()
+    durability, leader = Durability(expected), expected.node("n1")
+    for index in range(1, count + 1):
+        entry = command(1, str(index).encode())
+        durability.on_request(leader, (index, Command(entry.data)))
+        expected.on_apply(leader, (index, entry))
+        durability.on_apply(leader, (index, entry))
+        durability.on_outcome(leader, (index, Outcome("ok")))
+    return durability, expected.node("n2")
+
+
+def test_restored_server_has_only_the_snapshots_commands_until_it_restarts() -> None:
+    durability, follower = acknowledged(4)
+    durability.on_apply(follower, (4, command(1, b"4")))
+    durability.on_restore(follower, meta(2, 1))
+    durability.on_apply(follower, (3, command(1, b"3")))
+    assert durability.lost("n2") == [b"4"]
+    durability.on_start(follower, None)
+    assert durability.lost("n2") == [b"1", b"2", b"3", b"4"]
+
+
+def test_restore_does_not_examine_the_earlier_commands() -> None:
+    def calls_for_restore(count: int) -> int:
+        durability, follower = acknowledged(count)
+        with counted_calls() as calls:
+            durability.on_restore(follower, meta(count, 1))
+        return calls.total
+
+    assert calls_for_restore(100) == calls_for_restore(10)
