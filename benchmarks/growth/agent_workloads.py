@@ -151,7 +151,8 @@ def use_one_variable(variables: int) -> Operations:
 
 def list_variables(variables: int) -> Operations:
     async def list_all(request: Request) -> None:
-        assert len(await request("GET", "/v1/vars")) == variables
+        for _ in range(5):
+            assert len(await request("GET", "/v1/vars")) == variables
 
     with _with_variables(variables) as agents:
         yield from agents.repeat(list_all)

@@ -52,8 +52,9 @@ CASES: Final = (
     Case("followers", "50 HTTP writes", "followers", (2, 20), agents.write_with_followers, 10, memory_need=100),
     Case("clients", "A write from each client", "clients", (50, 500), agents.write_from_clients, 10),
     Case("variables", "Use one variable", "variables", (2000, 20_000), agents.use_one_variable, 1),
-    Case("list", "List all variables", "variables", (2000, 20_000), agents.list_variables, 10),
-    Case("backup", "Save and restore", "variables", (1000, 10_000), agents.save_and_restore, 10),
+    Case("list", "List them all 5 times", "variables", (2000, 20_000), agents.list_variables, 10),
+    Case("backup", "Save and restore", "variables", (2000, 20_000), agents.save_and_restore, 10),
+    # Memory has no ratio to an empty baseline, so `timeouts` is the case that limits the memory of blocking queries.
     Case("queries", "50 HTTP writes", "blocking queries", (0, 1000), agents.write_with_blocking_queries, 1, 1000),
     Case("streams", "50 HTTP writes", "event streams", (50, 500), agents.write_with_event_streams, 1),
     Case("timeouts", "Let every query time out", "blocking queries", (100, 1000), agents.time_out_blocking_queries, 10),
@@ -96,6 +97,6 @@ CASES: Final = (
     Case("trace", "Check and explain a trace", "seconds", (5, 50), scenarios.read_trace, 10),
     # Property tests and sweeps. Hypothesis keeps every example's choices, but a sweep only needs its totals.
     Case("examples", "A property test", "examples", (10, 100), searches.run_examples, 10),
-    Case("rules", "A property test", "writes per rule", (30, 300), searches.run_long_examples, 10),
-    Case("seeds", "`sweep`", "seeds", (50, 500), searches.sweep_seeds, 10, memory_need=1),
+    Case("rules", "A property test", "writes per rule", (150, 1500), searches.run_long_examples, 10),
+    Case("seeds", "`sweep`", "seeds", (200, 2000), searches.sweep_seeds, 10, memory_need=1),
 )

@@ -6,6 +6,7 @@ Random runs differ widely in cost, so each workload repeats similar runs. The gr
 from __future__ import annotations
 
 from functools import partial
+from pathlib import Path
 from typing import Final
 
 from hypothesis import HealthCheck, settings
@@ -42,4 +43,5 @@ def run_long_examples(steps: int) -> Operations:
 
 
 def sweep_seeds(seeds: int) -> Operations:
-    return repeat_command("sweep", "remove-leader", f"-seeds=1..{seeds}", "-j=1")
+    Path("failover.yaml").write_text("name: failover\nsteps: [put: 1, crash: leader, until: {leader: one}, put: 1]")
+    return repeat_command("sweep", "failover.yaml", f"-seeds=1..{seeds}", "-j=1")
