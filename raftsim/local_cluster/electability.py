@@ -21,13 +21,26 @@ class Elector:
 
 
 def electable(electors: Sequence[Elector]) -> set[str]:
-    """Return the IDs of the servers that would win under their own configurations. All must share one history."""
-    return {one.id for one in electors if all(_has_majority(one, voters, electors) for voters in one.quorums)}
+    """Return the IDs of the servers that would campaign and win. All must share one history."""
+    return {one.id for one in electors if _would_win(one, electors)}
 
 
-def _has_majority(candidate: Elector, voters: Mapping[str, str], electors: Sequence[Elector]) -> bool:
-    votes = {one.id for one in electors if one.id in voters and one.end <= candidate.end and _owns(one, voters[one.id])}
-    return 2 * len(votes) > len(voters)
+def _would_win(candidate: Elector, electors: Sequence[Elector]) -> bool:
+    supporters = [one for one in electors if one.end <= candidate.end and _has_vote(one, candidate.quorums)]
+    if not supporters or not all(_is_majority(supporters, voters) for voters in candidate.quorums):
+        return False
+    # A server without a vote only campaigns while the change that took its vote may be uncommitted. If the newest voter
+    # lacks that change, it still lists the vote. If it has the change, it can win the election itself.
+    newest = max(supporters, key=lambda one: one.end)
+    return _has_vote(candidate, [*candidate.quorums, *newest.quorums])
+
+
+def _is_majority(electors: Sequence[Elector], voters: Mapping[str, str]) -> bool:
+    return 2 * len({one.id for one in electors if _has_vote(one, [voters])}) > len(voters)
+
+
+def _has_vote(elector: Elector, quorums: Sequence[Mapping[str, str]]) -> bool:
+    return any(elector.id in voters and _owns(elector, voters[elector.id]) for voters in quorums)
 
 
 def _owns(elector: Elector, vote: str) -> bool:

@@ -16,13 +16,17 @@ from raftsim.server.storage.inspection import inspect
 
 @dataclass(frozen=True)
 class StoredLog:
-    """`end` is the last entry's term and index. `incarnation` is 0 for a founder."""
+    """`end` is the last entry's term and index. `incarnation` is 0 for a founder.
+
+    `previous_config` is the configuration that `config` replaced, or the same one if the disk has no other.
+    """
 
     name: str
     identity: Identity
     incarnation: int
     end: tuple[int, int]
     config: Config
+    previous_config: Config
     snapshot_index: int
     term: int
 
@@ -60,6 +64,8 @@ def can_elect(logs: Sequence[StoredLog]) -> bool:
 
 
 def _would_win(candidate: StoredLog, logs: Sequence[StoredLog]) -> bool:
+    if not any(map(candidate.has_vote_in, (candidate.config, candidate.previous_config))):
+        return False  # A server only campaigns if it has a vote, or if the change that took it may be uncommitted.
     started = {*dict(candidate.identity.started), *(log.identity.server_id for log in logs)}
     if candidate.term == 0 and not started.issuperset(candidate.config.voters):
         return False  # The first election waits for every initial server.
@@ -89,6 +95,5 @@ def _read(world: AgentWorld, name: str) -> StoredLog | None:
     configs += [entry.data for entry in restored.entries if isinstance(entry.data, Config)]
     incarnation = 0 if restored.hard.founder else identity.incarnation
     snapshot_index = 0 if restored.snapshot is None else restored.snapshot.index
-    return StoredLog(
-        name, identity, incarnation, (last_term, inspection.last_index), configs[-1], snapshot_index, restored.hard.term
-    )
+    end = last_term, inspection.last_index
+    return StoredLog(name, identity, incarnation, end, configs[-1], configs[-2:][0], snapshot_index, restored.hard.term)

@@ -20,3 +20,14 @@ def passes(plan):
     result = execute(plan)
     assert result.verdict == "pass", f"{result.failed_check}: {result.text}"
     return result
+
+
+# A promoted server loses its disk, and the leader loses power before it has synced the rollback.
+ROLLBACK_ON_A_NON_VOTER = plan_of(
+    (2, "grow", {"count": 2}),
+    fault(2, "wipe", "follower", 20, trigger="narrowing"),
+    fault(2, "power_off", "founders", 1, trigger="rollback", delay_s=0.005),
+    servers=1,
+    sync_s=0.02,
+    storm_s=9,
+)

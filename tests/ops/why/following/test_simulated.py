@@ -11,6 +11,7 @@ import pytest
 from raftsim.bughunt.plans.plan_file import read_plan
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.ops.why.repair import histories, host_steps, planner, quorum_plan
+from tests.bughunt.agent_swarm.plans import ROLLBACK_ON_A_NON_VOTER
 from tests.depth import scaled
 from tests.ops.why.following.frozen_storm import harsh_plan, short_plan
 from tests.ops.why.following.simulated_site import follow_in_simulation, stays_broken
@@ -63,6 +64,12 @@ def test_recovered_cluster_is_kept_instead_of_a_new_one_without_a_quorum() -> No
     outcome = follow_in_simulation(saved_plan("recovered-and-new-cluster"))
     assert not outcome.problem, outcome.transcript
     assert "you want to keep n2's cluster" in outcome.transcript
+
+
+def test_recovery_is_advised_if_only_a_non_voter_has_the_rollback() -> None:
+    outcome = follow_in_simulation(ROLLBACK_ON_A_NON_VOTER)
+    assert (outcome.problem, outcome.failed_commands) == ("", []), outcome.transcript
+    assert "> Stop every server, write" in outcome.transcript
 
 
 def test_unused_recovery_is_not_kept_instead_of_later_writes() -> None:
