@@ -126,7 +126,7 @@ class Process:
             return
         if self.is_paused:
             self.delayed_turns += 1
-        elif self._timeline.now < self._blocked_until:
+        elif self.is_blocked:
             self.wake()
         else:
             self.call(self._run_loop)
@@ -148,6 +148,10 @@ class Process:
     def block(self, for_s: float) -> None:
         """Delay the next turn, as if the current one took `for_s` seconds longer."""
         self._blocked_until = max(self._blocked_until, self._timeline.now) + for_s
+
+    @property
+    def is_blocked(self) -> bool:
+        return self._timeline.now < self._blocked_until
 
     # Signals and exit
 

@@ -53,6 +53,7 @@ STAYS_UP: Final = "stays up"
 
 _TOKEN: Final = "5ec2e700-0000-4000-8000-000000000000"
 _NUDGE_S: Final = 0.005  # how long before a fault the users become active
+_POLL_S: Final = 0.1
 _TIMEOUT_S: Final = 24 * 3600.0  # Every phase has a much shorter limit of its own.
 
 
@@ -258,6 +259,7 @@ class AgentRun:
             operator = Operator(self.deployment, self.oracle, api)
             try:
                 await self._work_through_storm(operator)
+                await self._wait_for_slow_applies()
                 self._begin(operator, "majority", Random(f"{self.plan.seed}/majority"))
                 await availability.check_majority(operator)
                 self._begin(operator, "repair", Random(f"{self.plan.seed}/repair"))
@@ -290,6 +292,11 @@ class AgentRun:
                 await OPERATIONS[step.action].run(operator, **step.arguments)
                 await operator.until(operator.reconcile)
                 self.deployment.facts[_FINISHED[step.action]] += 1
+
+    async def _wait_for_slow_applies(self) -> None:
+        """A server finishes a batch of entries at the speed at which it began, so `slow_apply` can outlast a storm."""
+        while any(host.process and host.process.is_blocked for host in self.world.servers.values()):  # noqa: ASYNC110
+            await asyncio.sleep(_POLL_S)
 
     def _begin(self, operator: Operator, task: str, rng: Random) -> None:
         self.world.recorder.record_fault("operator", task)
