@@ -583,7 +583,7 @@ def test_member_that_is_listed_under_another_address_needs_no_invitation() -> No
     server.dialed_by_member("a:1")
     server.receive_view(member("a", LEADERLESS), "a:2")
     server.not_invited(member("a", LED), "a:1")
-    assert (server.needs_invitation("a:1"), server.others) == (False, ["a:1"])
+    assert (server.is_invited_by(member("a", LED)), server.others) == (True, ["a:1"])
 
 
 @pytest.mark.parametrize("reached", ["c", "d"], ids=["itself", "another empty server"])
@@ -597,3 +597,19 @@ def test_server_that_an_introduced_one_has_met_needs_no_invitation() -> None:
     server = Discovery(info("a"), 3, [])
     server.receive_view(DiscoveryView(info("b"), met=("b:1", "c:1")))
     assert [server.needs_invitation(address) for address in ("b:1", "c:1", "d:1")] == [False, False, True]
+
+
+def test_member_behind_another_address_only_invites_to_its_own_cluster() -> None:
+    server = Discovery(info("c"), 0, ["balancer:1"])
+    server.receive_view(member("a", LEADERLESS), "balancer:1")
+    assert server.needs_invitation("a:1")
+    assert server.is_invited_by(member("a", LED))
+    assert not server.is_invited_by(replace(member("a", LED), cluster_id="y"))
+
+
+def test_listed_address_is_missing_again_once_the_member_behind_it_is_gone() -> None:
+    server = searched(Discovery(info("c"), 2, ["a:2"]))
+    server.receive_view(member("a", LEADERLESS), "a:2")
+    server.receive_view(DiscoveryView(info("d"), "", 2, ("c:1", "d:1"), complete=True))
+    server.not_invited(DiscoveryView(info("a")), "a:1")
+    assert (server.decision, server.missing) == (None, ["a:2"])
