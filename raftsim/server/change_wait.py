@@ -10,6 +10,14 @@ from raftsim.raft.output import RolledBack
 from raftsim.server.requests import Outcome
 
 
+@dataclass(frozen=True, slots=True)
+class Forwarder:
+    """The member that forwarded a request, with the join ID that its process had at the time, or ""."""
+
+    id: str
+    join_id: str
+
+
 @dataclass(slots=True)
 class ChangeWait:
     """What a membership request is waiting for. A new term starts a new wait, which keeps only the `candidates`."""
@@ -23,6 +31,7 @@ class ChangeWait:
     quorum_round: int | None = None
     probed_from: float = inf  # when the leader began to probe the links between its successors
     candidates: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # who was first seen to share an address
+    forwarder: Forwarder | None = None
 
     # Once it's decided:
     verdict: Outcome | None = None  # the outcome of a request that changes nothing, while leadership is confirmed

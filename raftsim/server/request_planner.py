@@ -8,7 +8,8 @@ Invariants:
 - An address that several members have only selects one that's unreachable.
 - A new server only replaces a member that's unreachable.
 - A leader only gives up its vote if a majority of its successors can reach each other.
-- A requested removal only lets a process return on its own if that process was unreachable.
+- A requested removal only lets a process return on its own if that process was unreachable, or if the request came from
+  an earlier process of the same server.
 """
 
 from __future__ import annotations
@@ -160,6 +161,7 @@ def _with_removal_records(
     adds_old_release = isinstance(request, Join) and request.predates_removals
     if adds_old_release or not evidence.allows_removal_records([record.id for record in dismissed]):
         return [replace(change, cause="") for change in changes]
+    dismissed = [record for record in dismissed if not _has_restarted_since_leaving(record, wait)]
     kept_out = {record.id: record.join_id for record in dismissed if _has_responded(record, wait)}
     if any(record.join_id and record.id not in kept_out and not record.is_unreachable for record in dismissed):
         return Wait(keeps_place=True)
@@ -167,6 +169,12 @@ def _with_removal_records(
         replace(change, join_id=kept_out.get(change.id, "")) if change.cause == REQUESTED else change
         for change in changes
     ]
+
+
+def _has_restarted_since_leaving(record: MemberRecord, wait: ChangeWait) -> bool:
+    """Return whether an earlier process of this member asked for the removal, which says nothing about this one."""
+    forwarder = wait.forwarder
+    return forwarder is not None and forwarder.id == record.id and forwarder.join_id not in ("", record.join_id)
 
 
 def _has_responded(record: MemberRecord, wait: ChangeWait) -> bool:

@@ -9,7 +9,7 @@ from raftsim.raft.entry_serialization import config_from_plain, config_to_plain
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.roles import REMOVE
 from raftsim.server.peer_messages import PeerInfo
-from raftsim.server.requests import OK, ChangeMembership, Join, RemovePeer
+from raftsim.server.requests import OK, ChangeMembership, Join, Relay, RemovePeer
 from tests.server.harness import leader_of_three, run_with
 
 
@@ -77,3 +77,16 @@ def test_records_are_limited_and_exclusions_are_kept_longest():
         config = with_removals(config, [change], index, 1 << 20)
     assert [removal.index for removal in config.removed] == [2, *range(102 - MAX_REMOVALS, 101)]
     assert [removal.index for removal in with_removals(config, [], 101, 70).removed] == [2, 100]
+
+
+@pytest.mark.parametrize(
+    ("sender", "process", "kept_out"),
+    [("c", "process c", "process c"), ("c", "restarted", ""), ("b", "restarted", "restarted")],
+    ids=["leave", "leave and restart", "operator"],
+)
+def test_leave_does_not_keep_a_later_process_out(sender, process, kept_out):
+    station = leader_with_peers(b=10, c=10)
+    station.receive(Relay(sender, "a", 1, RemovePeer(id="c")))
+    station.node.peer_seen(PeerInfo("c", "c.global", "c", 3, peer_protocol=10, join_id=process))
+    run_with(station, "bc", 0.5)
+    assert [removal.join_id for removal in station.node.raft.config.removed] == [kept_out]
