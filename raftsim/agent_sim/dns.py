@@ -21,6 +21,8 @@ class Dns:
         self._records: dict[str, tuple[str, ...]] = {"localhost": (LOOPBACK_IP,)}
         self._delays_s: dict[str, float] = {}
         self._failing: set[str] = set()
+        # Called at the end of each lookup with the host, the name, and its addresses, which are empty after a failure.
+        self.on_answer: Callable[[str, str, Sequence[str]], None] = lambda *_: None
 
     def publish(self, hostname: str, *ips: str) -> None:
         """Replace a name's addresses. Without any, the name no longer exists."""
@@ -49,6 +51,7 @@ class Dns:
         ips = self._records.get(hostname)
         is_failing = not self._failing.isdisjoint((host, _ALL_HOSTS))
         await asyncio.sleep(self._delays_s.get(host, self._delays_s.get(_ALL_HOSTS, LOOKUP_S)))
+        self.on_answer(host, hostname, () if is_failing else ips or ())
         if is_failing:
             raise socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
         if not ips:

@@ -289,14 +289,21 @@ class AgentWorld:
         host.start()
         return recorder
 
-    def add_balancer(self, ip: str, backends: Callable[[], Sequence[str]]) -> None:
-        """Send each host's connections to `ip` to the servers in `backends()` in turn, which may include that host."""
+    def add_balancer(
+        self, ip: str, backends: Callable[[], Sequence[str]], on_choice: Callable[[str], None] = lambda _: None
+    ) -> None:
+        """Send each host's connections to `ip` to the servers in `backends()` in turn, which may include that host.
+
+        `on_choice` is called with the IP address that each connection goes to.
+        """
         turns: dict[str, int] = {}
 
         def choose(source: str) -> str:
             names = backends()
             turn = turns[source] = turns.get(source, Random(f"{self.seed}/{ip}/{source}").getrandbits(16)) + 1
-            return self.servers[names[turn % len(names)]].ip if names else ip
+            backend_ip = self.servers[names[turn % len(names)]].ip if names else ip
+            on_choice(backend_ip)
+            return backend_ip
 
         self._environment.subnet.balancers[ip] = choose
 

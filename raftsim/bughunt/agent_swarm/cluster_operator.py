@@ -164,7 +164,11 @@ class Operator:
         address = self.world.rpc_address(name)
         if via and not has_data(self.world, via):
             self.deployment.joined_addresses[via].add(address)
-        return await self.request("PUT", f"/v1/agent/join?address={address}", via=via)
+        self.deployment.unanswered_joins[address] += 1
+        reply = await self.request("PUT", f"/v1/agent/join?address={address}", via=via)
+        if reply.status:
+            self.deployment.unanswered_joins[address] -= 1
+        return reply
 
     async def remove(self, id: str, address: str) -> Reply:
         return await self._request_change("DELETE", f"/v1/operator/raft/peer?{self.peer_query(id, address)}")

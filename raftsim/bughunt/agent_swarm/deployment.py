@@ -59,6 +59,8 @@ class Deployment:
         self.old_disks: dict[str, Disk] = {}
         # What `server join` gave each empty server since it started. That acts as its join list.
         self.joined_addresses: defaultdict[str, set[str]] = defaultdict(set)
+        self.unanswered_joins: Counter[str] = Counter()  # by address. A server may still act on these requests.
+        self.balanced_at: dict[str, float] = {}  # when the balancer last sent a connection to each IP address
         self.reused_addresses: set[str] = set()  # These don't identify one member.
         self.overrides: dict[str, dict[str, Any]] = {}  # the unusual settings of servers that aren't members
         self.dropped_links: Counter[tuple[str, str]] = Counter()  # the number of active faults, by server IDs
@@ -75,7 +77,7 @@ class Deployment:
         self._ever_moved: set[str] = set()
         self._loaded_settings: dict[str, dict[str, Any]] = {}
         self.plan_bootstrap()
-        world.add_balancer(_BALANCER_IP, self._backends)
+        world.add_balancer(_BALANCER_IP, self._backends, lambda ip: self.balanced_at.update({ip: world.now}))
 
     @property
     def running(self) -> list[str]:

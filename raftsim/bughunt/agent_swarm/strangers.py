@@ -2,11 +2,14 @@
 
 The manual lets a cluster add an empty server whose address is in a join list or in the leader's configuration. A
 stranger therefore only has an address while it's in neither. It must never share a history with the cluster's servers.
+
+A join list also has the addresses that it led to when a server began an attempt that's still under way. The server
+can't know that a DNS record or a balancer's backend has changed since then.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import count
 from typing import Any, Final
 
@@ -14,8 +17,10 @@ from raftsim.agent_sim.recorder import Recorder
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.oracle.results import STRANGERS
 from raftsim.bughunt.agent_swarm.oracle.truth import Truth
+from raftsim.bughunt.agent_swarm.stored_logs import has_data
 from raftsim.check.violation import Violation
 from raftsim.network.addresses import RPC_PORT
+from raftsim.network.discovery_request import CONNECT_S
 from raftsim.raft.config import Config
 from raftsim.raft.roles import LEADER
 from raftsim.server.faults.link_model import NetworkModel
@@ -43,10 +48,13 @@ class Strangers:
         self._recorders: dict[str, Recorder] = {}  # by name
         self._residents: dict[str, str] = {}  # the names of the running strangers, by IP address
         self._vacant: set[str] = set()  # as of the last update
+        self._answers: dict[tuple[str, str], Sequence[str]] = {}  # the last good ones, by server and listed hostname
+        self._resolved_at: dict[str, float] = {}  # when a listed hostname last led to each IP address
 
     def start(self) -> None:
         if self._deployment.setup.strangers in _SETTINGS:
             self._deployment.before_start = self._make_way
+            self._world.dns.on_answer = self._observe_lookup
             self._world.recorder.add_observer(self._check)
             self._world.recorder.add_observer(self._observe)
             self._update(None)
@@ -54,6 +62,16 @@ class Strangers:
     def _observe(self, event: Event) -> None:
         if event.kind in (ROLE, CONFIG) and self._residents:
             self._world.timeline.at(event.time, lambda _: self._make_way(), None)
+
+    def _observe_lookup(self, name: str, hostname: str, ips: Sequence[str]) -> None:
+        world = self._world
+        if name not in world.servers or hostname not in map(_host, self._listed_addresses(name)):
+            return
+        # After a failed lookup, a server uses the last good answer.
+        ips = self._answers[name, hostname] = ips or self._answers.get((name, hostname), ())
+        self._resolved_at.update(dict.fromkeys(ips, world.now))
+        if not self._residents.keys().isdisjoint(ips):
+            world.timeline.at(world.now, lambda _: self._make_way(), None)
 
     def _check(self, event: Event) -> None:
         if event.kind != START:
@@ -98,7 +116,21 @@ class Strangers:
         addresses = [server.address for config in self._current_configs() for server in config.servers]
         addresses += [address for name in deployment.enabled for address in deployment.loaded_addresses(name)]
         addresses += [address for name in deployment.running for address in deployment.joined_addresses[name]]
-        return vacated.difference(*(world.dns.records(address.rpartition(":")[0]) for address in addresses))
+        addresses += deployment.unanswered_joins.elements()
+        vacant = vacated.difference(*(world.dns.records(_host(address)) for address in addresses))
+        return vacant and vacant.difference(self._ips_being_tried())
+
+    def _listed_addresses(self, name: str) -> list[str]:
+        return [*self._deployment.loaded_addresses(name), *self._deployment.joined_addresses[name]]
+
+    def _ips_being_tried(self) -> Iterator[str]:
+        """Yield the addresses that a join list has led to, for as long as a server may be connecting to them."""
+        world = self._world
+        for times in (self._resolved_at, self._deployment.balanced_at):
+            yield from (ip for ip, time in times.items() if world.now <= time + CONNECT_S)
+        for (name, _), ips in self._answers.items():
+            if world.is_up(name) and not has_data(world, name):  # Its attempt lasts until its next lookup.
+                yield from ips
 
     def _current_configs(self) -> Iterator[Config]:
         """Yield each leader's configuration, and the committed one that it may still return to."""
@@ -106,3 +138,7 @@ class Strangers:
         for run in self._truth.running.values():
             if run.views[-1].role == LEADER:
                 yield from (run.views[-1].config, run.ledger.latest.config)
+
+
+def _host(address: str) -> str:
+    return address.rpartition(":")[0]
