@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-import re
+from collections.abc import Iterable, Iterator
+from itertools import groupby
+from operator import attrgetter
 from textwrap import fill
 
 from raftsim.base.tiers import AGENT
@@ -11,22 +13,30 @@ from raftsim.bughunt.mutants.mutant import Mutant
 from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "mutants.md"
-LIST = re.compile(r"(?<=\n\n)- `(?!liveness`)[a-z-]+`: .*?\n\n", re.DOTALL)  # skips the list of checks
+FIRST = "### Protocol tier\n"
+AFTER = "## Find mutants with random runs\n"
 
 
 def text() -> str:
-    """Return the expected text of the page."""
+    """Return the expected text of the page. The sections before and after the list are written by hand."""
     page = PAGE.read_text()
-    (old_list,) = LIST.findall(page)
-    entries = map(_entry, CATALOGUE.values())
-    wrapped = (fill(entry, 120, subsequent_indent="  ", break_on_hyphens=False) for entry in entries)
-    return page.replace(old_list, "\n".join(wrapped) + "\n\n")
+    protocol = _by_check(mutant for mutant in CATALOGUE.values() if mutant.tier != AGENT)
+    agent = _by_check(mutant for mutant in CATALOGUE.values() if mutant.tier == AGENT)
+    return "\n".join(
+        [page.partition(FIRST)[0] + FIRST, *protocol, "### Agent tier\n", *agent, page[page.index(AFTER) :]]
+    )
+
+
+def _by_check(mutants: Iterable[Mutant]) -> Iterator[str]:
+    check = attrgetter("failed_check")
+    for name, group in groupby(sorted(mutants, key=check), check):
+        yield f"Caught by `{name}`:\n"
+        yield "".join(map(_entry, group))
 
 
 def _entry(mutant: Mutant) -> str:
-    title = mutant.title[0].upper() + mutant.title[1:]
-    tier = " Tier: `agent`." if mutant.tier == AGENT else ""
-    return f"- `{mutant.id}`: {title}.{tier} Check: `{mutant.failed_check}`."
+    entry = f"- `{mutant.id}`: {mutant.title[0].upper()}{mutant.title[1:]}."
+    return fill(entry, 120, subsequent_indent="  ", break_on_hyphens=False) + "\n"
 
 
 if __name__ == "__main__":

@@ -54,13 +54,16 @@ PUBLIC_MEMBERS = {
 PRIVATE_MEMBERS = {"Cluster.read"}
 # Programs get these objects from a function or a fixture.
 PRIVATE_CONSTRUCTORS = {"CallOutcome", "Cluster", "EmbeddedServer", "RaftsimCluster", "TestedCluster", "VirtualCluster"}
-# These classes share descriptions with another part of the manual, so those members only get their signatures.
+# These classes share descriptions with another part of the manual, so those members only get a signature or a name.
 SHARED_MEMBERS = {
     "Cluster": (
         "Each of these methods runs the [scenario step](scenario-language.md#steps) with the same name. Pass the "
         'step\'s value first, and its options as keyword arguments, as in `crash("leader", as_="old")`:'
     ),
-    "VirtualCluster": "These members work as they do in [`RaftsimCluster`](#raftsimcluster):",
+    "VirtualCluster": (
+        "These members have the same arguments and effects as in [`RaftsimCluster`](#raftsimcluster): {plain}. So do "
+        "these, which you must await: {awaited}."
+    ),
 }
 # Constants have no docstrings.
 CONSTANTS = {
@@ -134,23 +137,27 @@ def _class_section(cls: type) -> Iterator[str]:
     yield _docstring(cls)
     described, shared = [], []
     for name, label, summary in _members(cls):
-        if _is_shared(cls, name, summary):
-            shared.append(f"- `{label}`")
+        if _is_shared(cls, name, label, summary):
+            shared.append((name, label))
         else:
             described.append(_item(label, summary))
     if described:
         yield "Members:"
         yield "\n".join(described)
-    if shared:
+    if cls.__name__ == "VirtualCluster":
+        plain = ", ".join(f"`{name}`" for name, label in shared if not label.startswith("await "))
+        awaited = ", ".join(f"`{name}`" for name, label in shared if label.startswith("await "))
+        yield fill(SHARED_MEMBERS[cls.__name__].format(plain=plain, awaited=awaited), 120)
+    elif shared:
         yield fill(SHARED_MEMBERS[cls.__name__], 120)
-        yield "\n".join(shared)
+        yield "\n".join(f"- `{label}`" for _, label in shared)
 
 
-def _is_shared(cls: type, name: str, summary: str) -> bool:
+def _is_shared(cls: type, name: str, label: str, summary: str) -> bool:
     if cls.__name__ == "Cluster":
         return name in VERBS and VERBS[name].about.startswith(summary)
     if cls.__name__ == "VirtualCluster":
-        return hasattr(RaftsimCluster, name) and summary == _summary(RaftsimCluster, name)
+        return (name, label.removeprefix("await "), summary) in _members(RaftsimCluster)
     return False
 
 
