@@ -106,6 +106,7 @@ MOVED_SECTIONS: Final = {
     "mutants#agent-tier": "benchmarks#mutants",
     "mutants#time-to-find-each-mutant": "benchmarks#mutants",
     "operations#mixed-releases": "mixed-releases",
+    "raft-checks#historical-bugs": "raft-checks#how-quickly-it-finds-bugs",
     "repairs#other-untested-repairs": "repairs",
     "run-a-local-cluster#add-latency": "run-a-local-cluster#slow-down-links-and-disks",
     "scenario-language#autopilot": "real-products#autopilot-settings",

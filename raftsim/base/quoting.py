@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 MAX_QUOTED_CHARS: Final = 200
-MAX_MESSAGE_CHARS: Final = 2000
+MAX_MESSAGE_CHARS: Final = 2000  # for a scenario error or a JUnit attribute, whose middle is omitted
 
 
 def quoted(value: object) -> str:

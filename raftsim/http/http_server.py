@@ -26,7 +26,7 @@ from raftsim.server.storage.file_system import OS_FILES, FileSystem
 
 STOP_TIMEOUT_S: Final = 1.0  # time that responses in progress get to finish
 LINGER_S: Final = 1.0  # time to spend draining a rejected request's body, so that the client receives the response
-BACKLOG: Final = 1024
+BACKLOG: Final = 1024  # further connections are delayed or refused until the server accepts these
 NO_CLEARTEXT: Final = b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"
 _TICK_S: Final = 1.0
 _ALLOW: Final = "Access-Control-Allow-Origin"

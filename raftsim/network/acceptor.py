@@ -22,7 +22,7 @@ from raftsim.network.file_budget import FileBudget, Share
 from raftsim.network.resolver import Resolver
 from raftsim.network.tcp_options import set_tcp_options
 
-KEEPALIVE_IDLE_S: Final = 15
+KEEPALIVE_IDLE_S: Final = 15  # idle time before a TCP keepalive probe
 KEEPALIVE_INTERVAL_S: Final = 5
 DEAD_HOST_S: Final = 60
 RETRY_S: Final = 0.1  # how long a port pauses, unless one of its connections closes first

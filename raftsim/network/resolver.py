@@ -21,7 +21,7 @@ REFRESH_WAIT_S: Final = 0.1  # how long a lookup can delay a connection to a nam
 SLOW_S: Final = 1.0
 REPORT_S: Final = 300.0  # how long a problem is reported if the name isn't looked up again
 MAX_LOOKUPS: Final = 64
-MAX_NAMES: Final = 512
+MAX_NAMES: Final = 512  # hostnames to remember; the least recently used one is forgotten
 
 # Returns a hostname's IP addresses in order of preference, or raises OSError.
 Lookup = Callable[[str], Awaitable[Sequence[str]]]

@@ -12,7 +12,7 @@ from raftsim.network.time_slices import CpuClock
 
 Step = Callable[[], None]
 
-BUDGET_S: Final = 0.01
+BUDGET_S: Final = 0.01  # time in request handlers per turn; the remaining work continues in the next
 
 
 class TurnBudget:

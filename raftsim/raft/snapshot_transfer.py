@@ -18,7 +18,7 @@ from raftsim.raft.output import ChunkRequest, StoredChunk
 from raftsim.raft.progress import Progress, Transfer
 from raftsim.raft.state import RaftState
 
-MAX_INFLIGHT_CHUNKS: Final = 16
+MAX_INFLIGHT_CHUNKS: Final = 16  # unacknowledged chunks per follower
 # A single heartbeat that overtakes a chunk may only have been reordered.
 _ROUNDS_TO_LOSS: Final = 2
 

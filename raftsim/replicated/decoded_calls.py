@@ -6,7 +6,7 @@ from collections import OrderedDict
 from typing import Any, Final
 
 _MAX_AGE: Final = 4096  # in calls
-_MAX_BYTES: Final = 64 << 20
+_MAX_BYTES: Final = 64 << 20  # the size of the cache
 
 
 class DecodedCalls:

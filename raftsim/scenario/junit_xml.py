@@ -11,7 +11,7 @@ from raftsim.base.quoting import MAX_MESSAGE_CHARS, one_line, shortened
 FAILURE: Final = "failure"
 ERROR: Final = "error"
 SKIPPED: Final = "skipped"
-_BODY_CHARS: Final = 100_000
+_BODY_CHARS: Final = 100_000  # for a failure's details, whose middle is omitted
 
 
 class Case(NamedTuple):

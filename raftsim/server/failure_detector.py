@@ -18,7 +18,7 @@ from raftsim.server.ports import Network
 from raftsim.server.requests import OK, ForceLeave, Outcome
 from raftsim.server.roster import LEAVING, MAX_SEEN, PRUNED, Roster
 
-PING_INTERVAL_S: Final = 1.0
+PING_INTERVAL_S: Final = 1.0  # time between pings to each peer
 SILENCE_S: Final = 3.0  # maximum silence before a server is considered failed
 REJECTION_S: Final = 60.0  # how long the reason for a rejected connection is shown
 

@@ -27,9 +27,7 @@ def test_every_promise_cites_existing_checks(section: str) -> None:
 
 
 def test_every_check_inside_the_servers_has_mutants() -> None:
-    rows = table(PAGE, "Checks inside the servers").column("Mutants")
-    assert {check.strip("`") for check in rows} == {
-        value for name, value in vars(check_names).items() if name.isupper()
-    }
-    for check, cell in rows.items():
-        assert check.strip("`") in {CATALOGUE[id].failed_check for id in marked(cell)}
+    section = PAGE.read_text().partition("## Checks inside the servers")[2].partition("\n#")[0]
+    listed = set(marked(" ".join(section.split())))
+    assert listed == {value for name, value in vars(check_names).items() if name.isupper()}
+    assert listed <= {mutant.failed_check for mutant in CATALOGUE.values()}

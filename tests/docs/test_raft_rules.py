@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import closing
 from dataclasses import replace
 
@@ -13,9 +14,10 @@ from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage
 from raftsim.storm.raft_rules.rule import RULES
 from tests.docs.tables import REFERENCE, marked, table
 
-TABLE = table(REFERENCE / "raft-rules.md", "Rules")
-CHECKS = {rule: marked(cell)[0] for rule, cell in TABLE.column("Check").items()}
-MUTANTS = {rule: marked(cell)[0] for rule, cell in TABLE.column("Mutant").items()}
+PAGE = REFERENCE / "raft-rules.md"
+TABLES = {check: table(PAGE, f"`{check}`") for check in re.findall(r"(?m)^### `(.+)`$", PAGE.read_text())}
+CHECKS = {rule: check for check, found in TABLES.items() for rule in found.column("Mutant")}
+MUTANTS = {rule: marked(cell)[0] for found in TABLES.values() for rule, cell in found.column("Mutant").items()}
 
 
 def failure_with_rules(id, monkeypatch):

@@ -63,7 +63,7 @@ class PreVoting(full_raft.Raft):
 
 
 class DeniesOwnLeader(PreVoting):
-    """hashicorp/raft before 497108f."""
+    """hashicorp/raft before 497108f. Followers deny their own leader's pre-vote."""
 
     def protects_leader_from(self, _candidate):
         return self.node.now < self.leader_heard_until
@@ -94,7 +94,7 @@ class CachesFailedWrites(FailingWrites):
 
 
 class NonvoterNeverVotes(full_raft.Raft):
-    """etcd-io/raft before abb533c."""
+    """etcd-io/raft before abb533c. A non-voter that missed its promotion doesn't vote."""
 
     def on_RequestVote(self, sender, message):  # noqa: N802
         if self.node.id in full_raft.voters_of(self.config) or self.node.id not in self.config.get("nonvoters", ()):

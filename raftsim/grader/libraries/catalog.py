@@ -1,7 +1,8 @@
 """The libraries that raftsim has adapters for.
 
 To add one, create a subpackage with the adapter's source files and a `library.py` that defines `LIBRARY`. That module
-must not import the library itself.
+must not import the library itself. Start from the closest example: `pysyncobj_adapter/` for Python, `etcd_raft/` for Go
+without goroutines, or `hashicorp_raft/` for Go with them.
 """
 
 from __future__ import annotations

@@ -34,8 +34,8 @@ STATE: Final = "state.bin"
 SUMS: Final = "SHA256SUMS"
 
 PIECE_BYTES: Final = 1 << 20
-MAX_META_BYTES: Final = 1 << 20
-MAX_SUMS_BYTES: Final = 4 << 10
+MAX_META_BYTES: Final = 1 << 20  # an archive with a larger meta.json is rejected
+MAX_SUMS_BYTES: Final = 4 << 10  # an archive with a larger SHA256SUMS is rejected
 MAX_TRAILING_BYTES: Final = 64 << 20  # maximum number of unexpected trailing bytes to count
 _FAILED: Final = "failed to read snapshot file: "
 _PLAIN_FILES: Final = (b"0", NUL)

@@ -8,26 +8,23 @@ from raftsim.grader.loading.implementation import implementation
 from raftsim.grader.simulating.faults import Plan, PlannedFault
 from raftsim.grader.simulating.features.operations import PATTERNS
 from raftsim.grader.simulating.run import Run
-from tests.docs.pages import DOCS
 from tests.grader import historical_bugs, my_raft
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("bug", "invariant"),
+    ("bug", "invariant", "first_seed"),
     [
-        (historical_bugs.DeniesOwnLeader, "stable leadership"),
-        (historical_bugs.CachesFailedWrites, "commit quorum"),
-        pytest.param(historical_bugs.NonvoterNeverVotes, "service", marks=pytest.mark.soak),
+        (historical_bugs.DeniesOwnLeader, "stable leadership", 0),
+        (historical_bugs.CachesFailedWrites, "commit quorum", 4),
+        pytest.param(historical_bugs.NonvoterNeverVotes, "service", 69, marks=pytest.mark.soak),
     ],
 )
-def test_seed_fails_with_the_bug_and_passes_with_its_fix(bug, invariant) -> None:
+def test_seed_fails_with_the_bug_and_passes_with_its_fix(bug, invariant, first_seed) -> None:
     for seed in range(500):
         if violation := Run(implementation(bug), seed).simulate().violation:
-            assert violation.invariant == invariant
+            assert (seed, violation.invariant) == (first_seed, invariant)
             assert Run(implementation(bug.__base__), seed).simulate().violation is None
-            manual = (DOCS / "reference/raft-checks.md").read_text(encoding="utf-8")
-            assert f"| `{bug.__name__}` | {seed} | {invariant} |" in manual
             return
     pytest.fail("no seed found the bug")
 
