@@ -1,6 +1,6 @@
 """`nox` decides whether a change may merge, and `nox -t full` decides whether a commit may be released.
 
-Arguments after `--` go to pytest, as in `nox -s soak -- tests/sim`. The `search` and `full` sessions have their own.
+Arguments after `--` go to pytest, as in `nox -s soak -- tests/sim`. `search`, `growth`, and `full` have their own.
 """
 
 from __future__ import annotations
@@ -124,6 +124,13 @@ def search(session: nox.Session) -> None:
     """Search for bugs with fresh seeds on every core, within a time budget. An interrupted search resumes."""
     install_project(session, "test")
     session.run("python", "-m", "tests.search", *session.posargs)
+
+
+@release_session
+def growth(session: nox.Session) -> None:
+    """Check that CPU time and memory grow no faster than the work."""
+    install_project(session, "test")
+    session.run("python", "-m", "benchmarks.growth", *session.posargs)
 
 
 @release_session

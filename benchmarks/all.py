@@ -29,6 +29,7 @@ from benchmarks import (
     user_raft,
 )
 from benchmarks.catch_up import matrix as catch_up
+from benchmarks.growth import command as growth
 from benchmarks.options import bare_parser, run, some_of
 from benchmarks.report import machine, progress
 from benchmarks.systems import BenchmarkError
@@ -67,6 +68,7 @@ PARTS = (
     Part("snapshot", "Snapshot install", recovery.main, ("-parts=snapshot", "-megabytes=100")),
     Part("catch_up", "Catch-up", catch_up.main, ()),
     Part("page", "Web UI", page.main, ("-events=100000,1000000", "-trials=8")),
+    Part("growth", "Growth", growth.main, ()),
 )
 
 

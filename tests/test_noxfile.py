@@ -34,16 +34,14 @@ def test(_): pass
 """
 
 
-def pytest_arguments(*selection):
-    """Return the arguments of each pytest run in some sessions, except for repeats at a lower depth or without root."""
+def commands(*selection):
+    """Return the command and the environment of everything that some sessions run."""
     nox = (sys.executable, "-m", "nox", "--list", "--json", *selection)
     entries = json.loads(subprocess.run(nox, cwd=ROOT, capture_output=True, check=True).stdout)
     runs = []
 
     def record(*command, env=None, **_):
-        programs = [word.rpartition("/")[2] for word in command]
-        if "pytest" in programs and env["RAFTSIM_TEST_DEPTH"] != "default":
-            runs.append(command[programs.index("pytest") + 1 :])
+        runs.append((command, env))
 
     session = Mock(run=record, posargs=[], env={}, **{"virtualenv.location": "unused"})
     installer = subprocess.CompletedProcess([], 0, "unused")
@@ -54,6 +52,14 @@ def pytest_arguments(*selection):
         for entry in entries:
             noxfile[entry["name"]](session, **entry["call_spec"])
     return runs
+
+
+def pytest_arguments(*selection):
+    """Yield the arguments of each pytest run in some sessions, except for repeats at a lower depth or without root."""
+    for command, env in commands(*selection):
+        programs = [word.rpartition("/")[2] for word in command]
+        if "pytest" in programs and env["RAFTSIM_TEST_DEPTH"] != "default":
+            yield command[programs.index("pytest") + 1 :]
 
 
 @pytest.fixture
@@ -89,3 +95,9 @@ def test_merge_check_runs_each_of_our_own_tests_once(select):
     expected = select(["-m", "not (soak or browser or compiled or downloads or go or netns or products or tlc)"])
     assert "tests/other/test_other.py::test[integration+upgrade]" in expected
     assert sorted(test for run in pytest_arguments() for test in select(run)) == sorted(expected)
+
+
+def test_only_the_release_check_measures_growth():
+    benchmark = (("python", "-m", "benchmarks.growth"), None)
+    assert benchmark in commands("--tags", "release")
+    assert benchmark not in commands()
