@@ -316,9 +316,10 @@ def test_a_checkpoint_finds_a_wrong_value_before_the_run_ends(machine, tier):
     cluster.close()
 
 
+@pytest.mark.hypothesis
 @pytest.mark.usefixtures("no_checkpoints")
 def test_an_example_that_never_calls_verify_still_compares_its_states():
-    @settings(max_examples=1, phases=[Phase.generate], database=None, deadline=None)
+    @settings(phases=[Phase.generate], database=None, deadline=None)
     @given(clusters(filled(RandomValue, LARGE), nodes=3))
     def example(cluster):
         put(cluster, [*range(25), RARE, 0])
