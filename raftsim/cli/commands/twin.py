@@ -73,7 +73,7 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str, product:
     The scenario records each server's name, ID, address, voter status, and zone, as well as the leader, alarms, seals,
     and latencies. Anything that couldn't be determined is reported as an assumption.
 
-    The exit code is 2 if a file can't be read, or if it has a line that may be a row but can't be parsed.
+    The exit code is 2 if a file can't be read, or if a line in its table of servers can't be parsed.
     """
     outputs, source = (_read_files(file), ", ".join(file)) if file else _query(clients)
     try:
