@@ -119,12 +119,12 @@ class Clients:
         """Whether all calls have finished."""
         return not self.in_flight
 
-    def unanswered(self) -> list[tuple[float, float]]:
+    def unanswered(self, skip: int = 0) -> list[tuple[float, float]]:
         """Return the start and end times of all calls that were refused, have an unknown outcome, or are in flight.
 
-        The end time of an in-flight call is `inf`.
+        The end time of an in-flight call is `inf`. The first `skip` calls that failed are omitted.
         """
-        failed = [(operation.called, ended_s) for operation, ended_s, _ in self.failed_calls]
+        failed = [(operation.called, ended_s) for operation, ended_s, _ in self.failed_calls[skip:]]
         return failed + [(operation.called, inf) for operation in self.in_flight.values()]
 
     def requests(self) -> list[TimedRequest]:

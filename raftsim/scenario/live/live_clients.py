@@ -157,8 +157,8 @@ class LiveClientRun:
     def stop(self) -> None:
         self._clients.stop()
 
-    def unanswered(self) -> list[tuple[float, float]]:
-        return self._live_clients.call(self._clients.unanswered)
+    def unanswered(self, skip: int = 0) -> list[tuple[float, float]]:
+        return self._live_clients.call(lambda: self._clients.unanswered(skip))
 
     def requests(self) -> list[TimedRequest]:
         return self._live_clients.call(self._clients.requests)

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import Counter, defaultdict
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable
 from math import inf
 
 from raftsim.check import Operation
-from raftsim.scenario.model.response_times import AckedCalls, ResponseGaps
+from raftsim.scenario.model.response_times import AckedCalls, Latencies, ResponseGaps
 from raftsim.scenario.model.target import ClientRun
 from raftsim.server.requests import OK
 from raftsim.trace.timeline.write_stalls import TimedRequest
@@ -28,7 +28,11 @@ class ClientGroupResults:
         self._times: list[tuple[float, float]] = []  # (start, end) of each run; end is inf while it's active
         self._suspended = False
         self._examined: Counter[int] = Counter()  # how many of each run's operations have been summarized
+        self._examined_failures: Counter[int] = Counter()
+        # For each run, the start and end times of the failed calls that no response has followed yet.
+        self._waiting: defaultdict[int, deque[tuple[float, float]]] = defaultdict(deque)
         self._acked = AckedCalls()
+        self._latencies = Latencies()
         self._gaps: defaultdict[int, ResponseGaps] = defaultdict(ResponseGaps)  # for each run, while it was active
         self.start()
 
@@ -98,21 +102,29 @@ class ClientGroupResults:
         An operation that got no response is timed until the group receives its next response or stops.
         """
         self._examine_new_operations()
-        now = self._now()
-        acked = self._acked.latencies(since)
-        unanswered = [
-            min(self._acked.next_return(abandoned), now, max(stopped, abandoned)) - called
-            for run, (_, stopped) in zip(self._runs, self._times, strict=True)
-            for called, abandoned in run.unanswered()
-            if called >= since
-        ]
-        count = len(acked) + len(unanswered)
-        if not count:
-            return None
-        rank = min(count - 1, int(quantile * count))
-        # Each unanswered operation can shift the acknowledged ones by one place, so only these can have that rank.
-        first = max(0, rank - len(unanswered))
-        return sorted(acked[first : rank + 1] + unanswered)[rank - first]
+        in_flight = [called for number in range(len(self._runs)) for called in self._examine_unanswered(number)]
+        return self._latencies.quantile(quantile, since, self._now(), in_flight)
+
+    def _examine_unanswered(self, number: int) -> list[float]:
+        """Update the latencies of a run's failed calls, and return the start times of its calls in flight."""
+        in_flight = []
+        waiting = self._waiting[number]
+        for called, abandoned in self._runs[number].unanswered(self._examined_failures[number]):
+            if abandoned == inf:
+                in_flight.append(called)
+            else:
+                self._examined_failures[number] += 1
+                waiting.append((called, abandoned))
+                self._latencies.start_wait(called)
+        _, stopped = self._times[number]
+        while waiting:
+            called, abandoned = waiting[0]
+            ended = min(self._acked.next_return(abandoned), max(stopped, abandoned))
+            if ended == inf:
+                break
+            waiting.popleft()
+            self._latencies.end_wait(called, ended)
+        return in_flight
 
     def _examine_new_operations(self) -> None:
         for number, (run, (_, stopped)) in enumerate(zip(self._runs, self._times, strict=True)):
@@ -121,6 +133,7 @@ class ClientGroupResults:
             for operation in finished:
                 if operation.returned is not None:
                     self._acked.add(operation.called, operation.returned)
+                    self._latencies.add(operation.called, operation.returned)
                     if operation.returned <= stopped:
                         self._gaps[number].add(operation.returned)
 

@@ -47,33 +47,79 @@ class ResponseGaps:
 
 
 class AckedCalls:
-    """The start times and the latencies of the acknowledged calls."""
+    """The start and end times of the acknowledged calls."""
 
     def __init__(self) -> None:
-        self._calls: list[tuple[float, float]] = []  # sorted (call time, latency)
+        self._call_times: list[float] = []  # sorted
         self._return_times: list[float] = []  # sorted
-        self._latencies: dict[float, list[float]] = {}  # the results of `latencies`, by start
 
     def add(self, called: float, returned: float) -> None:
-        insort(self._calls, (called, returned - called))
+        insort(self._call_times, called)
         insort(self._return_times, returned)
-        for since, latencies in self._latencies.items():
-            if called >= since:
-                insort(latencies, returned - called)
 
     def count(self, since: float) -> int:
-        return len(self._calls) - bisect_left(self._calls, (since, 0.0))
-
-    def latencies(self, since: float) -> list[float]:
-        """Return the sorted latencies of the calls that started after `since`. Don't change the list."""
-        if since not in self._latencies:
-            if len(self._latencies) >= _MAX_CACHED_STARTS:
-                del self._latencies[next(iter(self._latencies))]
-            calls = self._calls[bisect_left(self._calls, (since, 0.0)) :]
-            self._latencies[since] = sorted(latency for _, latency in calls)
-        return self._latencies[since]
+        return len(self._call_times) - bisect_left(self._call_times, since)
 
     def next_return(self, time: float) -> float:
         """Return the time of the first response at or after `time`, or infinity if there's none yet."""
         position = bisect_left(self._return_times, time)
         return self._return_times[position] if position < len(self._return_times) else inf
+
+
+class Latencies:
+    """The latencies of calls. A waiting call's latency grows with the current time, until its wait ends."""
+
+    def __init__(self) -> None:
+        self._ended: list[tuple[float, float]] = []  # sorted (call time, latency)
+        self._waiting: list[float] = []  # sorted call times
+        self._cache: dict[float, list[float]] = {}  # the results of `_ended_since`
+
+    def add(self, called: float, ended: float) -> None:
+        insort(self._ended, (called, ended - called))
+        for since, latencies in self._cache.items():
+            if called >= since:
+                insort(latencies, ended - called)
+
+    def start_wait(self, called: float) -> None:
+        insort(self._waiting, called)
+
+    def end_wait(self, called: float, ended: float) -> None:
+        del self._waiting[bisect_left(self._waiting, called)]
+        self.add(called, ended)
+
+    def quantile(self, quantile: float, since: float, now: float, in_flight: list[float]) -> float | None:
+        """Return a quantile for the calls that started after `since`, or None if there are none.
+
+        `in_flight` has the start times of a few more calls to include.
+        """
+        ended = self._ended_since(since)
+        others = [now - called for called in in_flight if called >= since]
+        waits = len(self._waiting) - bisect_left(self._waiting, since)
+        count = len(ended) + waits + len(others)
+        if not count:
+            return None
+        rank = min(count - 1, int(quantile * count))
+
+        def wait(position: int) -> float:  # in ascending order
+            return now - self._waiting[-1 - position]
+
+        # Each call in flight can shift the rest by one place, so the shortest of the rest can't have that rank.
+        skipped = max(0, rank - len(others))
+        skipped_waits = bisect_left(
+            range(min(skipped, waits)),
+            x=True,
+            lo=max(0, skipped - len(ended)),
+            key=lambda position: wait(position) >= ended[skipped - position - 1],
+        )
+        needed = rank - skipped + 1
+        others += ended[skipped - skipped_waits : skipped - skipped_waits + needed]
+        others += map(wait, range(skipped_waits, min(waits, skipped_waits + needed)))
+        return sorted(others)[needed - 1]
+
+    def _ended_since(self, since: float) -> list[float]:
+        if since not in self._cache:
+            if len(self._cache) >= _MAX_CACHED_STARTS:
+                del self._cache[next(iter(self._cache))]
+            calls = self._ended[bisect_left(self._ended, (since, 0.0)) :]
+            self._cache[since] = sorted(latency for _, latency in calls)
+        return self._cache[since]

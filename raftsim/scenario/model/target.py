@@ -209,10 +209,10 @@ class ClientRun(Protocol):
     def stop(self) -> None:
         """Stop starting new operations. Operations in flight continue."""
 
-    def unanswered(self) -> list[tuple[float, float]]:
+    def unanswered(self, skip: int = 0) -> list[tuple[float, float]]:
         """Return the start and end times of calls that were refused, were abandoned, or are still in flight.
 
-        A call in flight has an end time of inf.
+        The failed calls are in the order that they ended, without the first `skip`. A call in flight ends at inf.
         """
 
     def requests(self) -> list[TimedRequest]:

@@ -20,11 +20,12 @@ class FakeShift:
     def __init__(self, *answers: float) -> None:
         self.operations = [Operation("c", "put", "k", time, None, time - 0.1, time) for time in answers]
         self.failed: list[tuple[float, float]] = []
+        self.in_flight: list[float] = []
 
     def stop(self) -> None: ...
 
-    def unanswered(self) -> list[tuple[float, float]]:
-        return self.failed
+    def unanswered(self, skip: int = 0) -> list[tuple[float, float]]:
+        return self.failed[skip:] + [(called, inf) for called in self.in_flight]
 
     def history(self) -> list[Operation]:
         return self.operations
@@ -42,7 +43,8 @@ def test_longest_gap_excludes_stopped_periods() -> None:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_results_match_a_computation_from_the_whole_history(seed: int) -> None:
+@pytest.mark.parametrize("failure_rate", [0, 0.2, 0.9])
+def test_results_match_a_computation_from_the_whole_history(seed: int, failure_rate: float) -> None:
     rng = Random(seed)
     now = 0.0
     shift = FakeShift()
@@ -51,17 +53,20 @@ def test_results_match_a_computation_from_the_whole_history(seed: int) -> None:
     for _ in range(150):
         now += rng.choice([0, 1, 1, 2, rng.randrange(30)])
         called = max(0.0, now - rng.randrange(9))
-        if rng.random() < 0.2:
-            shift.failed.append((called, rng.choice([now, inf])))
+        shift.in_flight = [max(0.0, now - rng.randrange(40)) for _ in range(rng.randrange(5))]
+        if rng.random() < failure_rate:
+            shift.failed.append((called, now))
         else:
-            returned = max(called, now - rng.choice([0, 0, 0, 3]))  # sometimes out of order
+            # Clients report in order. Only the timing of failed calls relies on that.
+            returned = now if failure_rate else max(called, now - rng.choice([0, 0, 0, 3]))
             shift.operations.append(Operation("c", "put", "k", 1, None, called, returned))
-        since, quantile = rng.choice([0.0, min(5.0, now), rng.randint(0, int(now))]), rng.choice([0.5, 0.9, 1.0])
+        since, quantile = rng.choice([0.0, min(5.0, now), rng.randint(0, int(now))]), rng.choice([0, 0.5, 0.9, 1])
         responses = sorted(operation.returned for operation in shift.operations)
         times = [*([since] if since else []), *(time for time in responses if time >= since), now]
         assert group.longest_gap(since) == max((after - before for before, after in pairwise(times)), default=0)
         calls = [(operation.called, operation.returned) for operation in shift.operations]
-        calls += [(start, min([now, *(time for time in responses if time >= end)])) for start, end in shift.failed]
+        for start, end in shift.unanswered():
+            calls.append((start, min([now, *(time for time in responses if time >= end)])))
         latencies = sorted(end - start for start, end in calls if start >= since)
         expected = latencies[min(len(latencies) - 1, int(quantile * len(latencies)))] if latencies else None
         assert group.latency(since, quantile) == expected
@@ -81,3 +86,40 @@ def test_condition_does_not_examine_earlier_operations_again(name: str) -> None:
 
     early = calls_after(30)
     assert calls_after(300) < 1.2 * early
+
+
+def test_failed_call_is_timed_until_its_clients_stop() -> None:
+    now = 0.0
+    first, second = FakeShift(), FakeShift()
+    shifts = iter([first, second])
+    group = ClientGroupResults("c", lambda _: next(shifts), lambda: now)
+    first.failed.append((1.0, 2.0))
+    now = 3.0
+    assert group.latency(0.0, 1) == 2.0
+    now = 4.0
+    group.stop()
+    group.start()
+    first.failed.append((3.5, 5.0))
+    second.failed.append((6.0, 7.0))
+    now = 20.0
+    assert [group.latency(0.0, quantile) for quantile in (0, 0.5, 1)] == [1.5, 3.0, 14.0]
+
+
+@pytest.mark.parametrize("has_recovered", [False, True])
+def test_latency_does_not_examine_failed_calls_again(has_recovered: bool) -> None:
+    def calls_after(outage_s: int) -> int:
+        cluster = Cluster.simulated(1, clients=[{"name": "app", "count": 32, "rate": "100/s"}])
+        cluster.until({"client": "app", "acked": ">= 10"})
+        servers = [cluster.kill(name) for name in ("n1", "n2")]
+        cluster.run(outage_s)
+        if has_recovered:
+            for name in servers:
+                cluster.restart(name)
+            cluster.run(3)
+        condition = {"latency": {"client": "app", "p99": "60s"}}
+        assert cluster.holds(condition)
+        with counted_calls() as calls:
+            assert cluster.holds(condition)
+        return calls.total
+
+    assert calls_after(20) < 1.3 * calls_after(2)
