@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from math import inf
 
 from raftsim.check import CheckResult, Map, Operation, linearizable
-from raftsim.scenario.model.history_periods import Restore, as_write, observable, periods
+from raftsim.scenario.model.history_periods import Restore, as_write, observable, periods, without_overwritten
 from raftsim.scenario.model.request_history import RequestHistory
 
 
@@ -26,7 +26,7 @@ def checkable_history(requests: RequestHistory, client_operations: Iterable[Oper
 
 def check_periods(history: list[Operation], restores: Iterable[Restore] = ()) -> list[CheckResult]:
     """Check each period between restores for linearizability. The history must include every write."""
-    return [linearizable(period, Map()) for period in periods(history, restores)]
+    return [linearizable(period, Map()) for period in periods(history, restores, without_overwritten)]
 
 
 def has_unexplained_value(history: list[Operation]) -> bool:

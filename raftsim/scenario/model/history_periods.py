@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from typing import Any, NamedTuple
+from math import inf
+from operator import attrgetter
+from typing import Any, Final, NamedTuple
 
 from raftsim.check import Operation
+
+_CALLED: Final = attrgetter("called")
 
 
 class Restore(NamedTuple):
@@ -18,36 +24,75 @@ class Restore(NamedTuple):
     ended: float
 
 
-def periods(history: list[Operation], restores: Iterable[Restore]) -> Iterator[list[Operation]]:
+class _Period(NamedTuple):
+    since: float
+    preserved: list[Operation]  # the earlier operations that can still have an effect, in call order
+    restored: set[tuple[str, Any]]  # the key-value pairs that they may have written
+
+
+def periods(
+    history: list[Operation], restores: Iterable[Restore], shorten: Callable[[list[Operation]], list[Operation]] = list
+) -> Iterator[list[Operation]]:
     """Yield the history leading up to each restore, followed by the history after the last one.
 
-    The restored state must include every operation that completed before the save, and none that started after it.
+    The restored state must include every operation that completed before the save, and none that started after it. A
+    period therefore starts with those operations, which pass through `shorten`. `history` must be in call order.
     """
-    past = [(0.0, history)]  # (start time of each period, its history including all later operations)
+
+    def started(since: float, until: float) -> list[Operation]:
+        return history[bisect_left(history, since, key=_CALLED) : bisect_left(history, until, key=_CALLED)]
+
+    def history_of(period: _Period, until: float) -> list[Operation]:
+        return period.preserved + _after_restore(started(period.since, until), period.restored)
+
+    past = [_Period(-inf, [], set())]
+    saved: dict[tuple[float, float], list[Operation]] = {}
+    running: list[Operation] = []  # Operations that overlapped a restore may take effect after it.
     for restore in restores:
-        yield observable(past[-1][1], restore.began, restore.ended)
-        saved = next(period_history for since, period_history in reversed(past) if since <= restore.save_began)
-        # Operations that overlapped the restore may take effect after it.
+        yield observable(history_of(past[-1], restore.ended), restore.began, restore.ended)
+        save = restore.save_began, restore.save_ended
+        if save not in saved:
+            period = past[bisect_right(past, restore.save_began, key=attrgetter("since")) - 1]
+            saved[save] = shorten(observable(history_of(period, restore.save_ended), *save))
+        running += started(past[-1].since, restore.ended)
         running = [
-            operation for operation in observable(history, restore.began, restore.ended) if operation.returned is None
+            operation for operation in running if operation.returned is None or operation.returned > restore.began
         ]
-        preserved = [*running, *observable(saved, restore.save_began, restore.save_ended)]
+        preserved = [*map(as_open, running), *saved[save]]
         values = {(write.key, write.argument) for operation in preserved for write in as_write(operation)}
-        later = _after_restore(history, restore, values)
         unique = {(operation.process, operation.called): operation for operation in preserved}
-        past.append((restore.ended, sorted([*unique.values(), *later], key=lambda operation: operation.called)))
-    yield past[-1][1]
+        past.append(_Period(restore.ended, sorted(unique.values(), key=_CALLED), values))
+    yield history_of(past[-1], inf)
 
 
-def _after_restore(history: list[Operation], restore: Restore, restored: set[tuple[str, Any]]) -> list[Operation]:
-    """Return the operations that started after a restore. `restored` holds the saved key-value pairs.
+def without_overwritten(history: list[Operation]) -> list[Operation]:
+    """Shorten a linearizable history of single variables, without changing which later operations it allows.
+
+    A write hides its variable's earlier operations if they all returned before it started, and it overlaps no later
+    one. Nothing after a write with an unknown outcome qualifies, because that write can take effect at any time.
+    """
+    by_key: defaultdict[str, list[Operation]] = defaultdict(list)
+    for operation in history:
+        if operation.returned is not None or operation.function != "get":
+            by_key[operation.key].append(operation)
+    kept_since: defaultdict[str, float] = defaultdict(lambda: -inf)
+    for key, operations in by_key.items():
+        busy_until = -inf
+        for operation, next_call in zip(operations, [*map(_CALLED, operations[1:]), inf], strict=True):
+            returned = inf if operation.returned is None else operation.returned
+            if operation.function in ("put", "delete") and busy_until < operation.called and returned < next_call:
+                kept_since[key] = operation.called
+            busy_until = max(busy_until, returned)
+    return [operation for operation in history if operation.called >= kept_since[operation.key]]
+
+
+def _after_restore(history: list[Operation], restored: set[tuple[str, Any]]) -> list[Operation]:
+    """Adjust the operations that started after a restore. `restored` holds the saved key-value pairs.
 
     A restore gives every saved variable a new index, so a check-and-set that uses the old index fails.
     """
     later = []
     for operation in history:
-        if operation.called < restore.ended:
-            continue
         is_failed_cas = operation.function == "cas" and operation.output is False
         if is_failed_cas and (operation.key, operation.argument[0]) in restored:
             continue

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 from typing import Final
 
@@ -10,7 +10,7 @@ from raftsim import check
 from raftsim.check import UNKNOWN, VIOLATED, CheckResult, Map, Operation
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
 from raftsim.scenario.model.direct_writes import value_of
-from raftsim.scenario.model.history_periods import as_open, history_since, periods
+from raftsim.scenario.model.history_periods import as_open, history_since, periods, without_overwritten
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
@@ -106,23 +106,24 @@ class Linearizable:
             run_history.recoveries
         )  # these servers may have lost writes that they didn't know were committed
         known_index = context.committed_by(recovered) if recovered else inf
-        verified: list[Operation] = []
+        verified: dict[tuple[str, float], Operation] = {}  # A restore repeats the saved operations in its period.
         for history in histories:
             if self.since is not None:
                 history = history_since(run_history.since(self.since), history, known_index)
             _check_linearizable(context, history)
-            verified += history
+            verified |= {(done.process, done.called): done for done in history if done.returned is not None}
         checked = context.report.checked
-        checked.linearizable_reads, checked.linearizable_writes = _count_completed(verified)
+        checked.linearizable_reads, checked.linearizable_writes = _count_completed(list(verified.values()))
 
 
-def _check_linearizable(context: RunContext, history: list[Operation]) -> None:
+def _check_linearizable(context: RunContext, history: list[Operation]) -> CheckResult:
     result = check.linearizable(history, Map())
     context.report.history_result = result
     if result.verdict == VIOLATED:
         raise context.violated(str(result), LINEARIZABILITY)
     if result.verdict == UNKNOWN:
         raise Ended(UNDECIDED, str(result), LINEARIZABILITY)
+    return result
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,8 +154,9 @@ async def _verify_variables(context: RunContext) -> None:
     for results in history.client_results.values():
         operations += results.history()
     operations.sort(key=lambda operation: operation.called)
-    for period in periods(operations, history.restores):
-        _check_linearizable(context, period)
+    for period in periods(operations, history.restores, without_overwritten):
+        result = _check_linearizable(context, period)
+    context.report.history_result = replace(result, operations=len(operations))
     checked = context.report.checked
     checked.linearizable_reads, checked.linearizable_writes = _count_completed(operations)
 
