@@ -6,6 +6,7 @@ Unless the number of servers is what grows, a cluster has one server, so that re
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import Context
@@ -26,6 +27,7 @@ from raftsim.server.requests import Command, Outcome
 
 REQUESTS: Final = 50  # per operation, for the workloads that send the same requests at every size
 _BATCH: Final = 500
+_GROUP_INTERVAL_S: Final = 0.1  # long enough for a handshake
 _ITEMS: Final = {"value": "x" * 256}
 _VARIABLE: Final = {"Items": _ITEMS}
 _NO_CHANGE: Final = 10**9  # an index that no change reaches
@@ -59,7 +61,7 @@ class _Agents:
             for command in batch:
                 submit(Command(command), outcomes.append)
             self.wait_until(lambda: len(outcomes) == len(batch))
-            assert all(outcome.ok for outcome in outcomes)
+            assert all(outcome.ok and outcome.value["result"] == "ok" for outcome in outcomes)
             outcomes.clear()
 
     def client(self, program: Callable[[Request], Awaitable[Any]]) -> Callable[[ClientContext], Awaitable[Any]]:
@@ -126,6 +128,33 @@ def write_from_clients(clients: int) -> Operations:
         yield from agents.repeat(write_concurrently)
 
 
+def _connect(clients: int, group_size: int) -> Operations:
+    """Connect RPC clients a group at a time. Each writes, waits until all are connected, and reads."""
+
+    async def run(context: ClientContext) -> None:
+        async def use(number: int) -> None:
+            await asyncio.sleep(number // group_size * _GROUP_INTERVAL_S)
+            async with context.client() as client:
+                written = await client.put(str(number), _ITEMS)
+                await connected.wait()
+                assert await client.get(str(number)) == written
+
+        connected = asyncio.Barrier(clients)
+        await asyncio.gather(*map(use, range(clients)))
+
+    with _agents() as agents:
+        while True:
+            yield partial(agents.world.call, run)
+
+
+def connect_in_groups(clients: int) -> Operations:
+    return _connect(clients, group_size=50)
+
+
+def connect_at_once(clients: int) -> Operations:
+    return _connect(clients, group_size=clients)
+
+
 # Variables
 
 
@@ -185,29 +214,47 @@ def write_with_blocking_queries(queries: int) -> Operations:
     with _agents() as agents:
         agents.world.spawn(agents.client(watch), "watchers")
         agents.world.run(10)
-        assert agents.status()["pending_requests"] == queries
-        yield from agents.repeat(_write)
+        for operation in agents.repeat(_write):
+            # A failed watcher ends them all. One whose wait has just timed out asks again.
+            agents.wait_until(lambda: agents.status()["pending_requests"] == queries)
+            yield operation
 
 
 def write_with_event_streams(streams: int) -> Operations:
     responses: list[aiohttp.ClientResponse] = []
+    events: list[Any] = []
 
     async def subscribe(_: ClientContext) -> None:
         async with agents.session() as http:
             for number in range(streams):
                 responses.append(await http.get(f"/v1/event/stream?topic=Variable:idle/{number}"))
                 responses[-1].raise_for_status()
-            await asyncio.Event().wait()
+            await asyncio.gather(*(follow(response) for response in responses))
+
+    async def follow(response: aiohttp.ClientResponse) -> None:
+        async for line in response.content:
+            events.extend(json.loads(line).get("Events", ()))
+
+    def check_streams() -> None:
+        agents.commit(put_command("default", f"idle/{number}", _ITEMS, None, 0) for number in range(streams))
+        agents.wait_until(lambda: len(events) == streams)
+        events.clear()
 
     with _agents() as agents:
         agents.world.spawn(subscribe, "watchers")
         agents.wait_until(lambda: len(responses) == streams)
-        yield from agents.repeat(_write)
+        check_streams()
+        for operation in agents.repeat(_write):
+            assert not any(response.closed for response in responses)
+            yield operation
 
 
 def time_out_blocking_queries(queries: int) -> Operations:
     async def watch(request: Request) -> None:
-        await asyncio.gather(*(_watch(request, number, 2 + number / queries) for number in range(queries)))
+        watches = [asyncio.ensure_future(_watch(request, number, 2 + number / queries)) for number in range(queries)]
+        await asyncio.sleep(1)
+        assert agents.status()["pending_requests"] == queries
+        await asyncio.gather(*watches)
 
     with _agents() as agents:
         yield from agents.repeat(watch)
@@ -217,6 +264,7 @@ def abandon_blocking_queries(queries: int) -> Operations:
     async def watch(request: Request) -> None:
         watches = [asyncio.ensure_future(_watch(request, number, 300)) for number in range(queries)]
         await asyncio.sleep(1)
+        assert agents.status()["pending_requests"] == queries
         for watch in watches:
             assert watch.cancel()
         await asyncio.sleep(1)

@@ -20,11 +20,19 @@ MEMORY_RESOLUTION_MB: Final = 2.0  # Less is rounded up to this, because Python 
 
 
 @dataclass(frozen=True, slots=True)
+class KnownMiss:
+    """Why a case can't meet its goal for CPU time. `ceiling` is a little above today's growth, to catch regressions."""
+
+    reason: str
+    ceiling: float
+
+
+@dataclass(frozen=True, slots=True)
 class Case:
     """An operation that's measured at two sizes.
 
-    Some costs are only due once in a while. A measurement then covers whole cycles of `cycle` operations. `known_miss`
-    says why a case can't meet its goal for CPU time. That's reported as a miss, and another case must cover its code.
+    Some costs are only due once in a while. A measurement then covers whole cycles of `cycle` operations. If a case
+    has a known miss, another case must cover its code within the usual limit.
     """
 
     name: str
@@ -36,7 +44,7 @@ class Case:
     memory_need: float = 10
     cpu_allowance: float = CPU_ALLOWANCE
     cycle: int = 1
-    known_miss: str = ""
+    known_miss: KnownMiss | None = None
 
     @property
     def cpu_limit(self) -> float:
@@ -51,6 +59,16 @@ CASES: Final = (
     # Whole agents. Every pair of servers has a connection, so their memory grows with the square of their number.
     Case("followers", "50 HTTP writes", "followers", (2, 20), agents.write_with_followers, 10, memory_need=100),
     Case("clients", "A write from each client", "clients", (50, 500), agents.write_from_clients, 10),
+    Case("sessions", "Connect, write, and read", "RPC clients", (50, 500), agents.connect_in_groups, 10),
+    Case(
+        "burst",
+        "The same, all at once",
+        "RPC clients",
+        (50, 500),
+        agents.connect_at_once,
+        cpu_need=10,
+        known_miss=KnownMiss("Beyond `max_inbound` handshakes, a server closes connections, and clients retry.", 20),
+    ),
     Case("variables", "Use one variable", "variables", (2000, 20_000), agents.use_one_variable, 1),
     Case("list", "List them all 5 times", "variables", (2000, 20_000), agents.list_variables, 10),
     Case("backup", "Save and restore", "variables", (2000, 20_000), agents.save_and_restore, 10),
@@ -75,13 +93,15 @@ CASES: Final = (
         (15, 150),
         scenarios.replace_servers,
         cpu_need=10,
-        known_miss="Until the first snapshot, each new server must replay every earlier replacement.",
+        known_miss=KnownMiss("Until the first snapshot, each new server must replay every earlier replacement.", 20),
     ),
     Case("compacted", "Replace and compact", "replacements", (15, 150), scenarios.replace_servers_with_snapshots, 10),
     Case("removed", "100 writes", "removed peers", (6, 60), scenarios.write_with_removed_peers, 1),
     Case("load", "Run and check clients", "clients", (6, 60), scenarios.run_clients, 10),
     Case("duration", "Run with random faults", "seconds", (15, 150), scenarios.run_with_background_faults, 10),
     Case("conditions", "Check clients' waits", "seconds", (2, 20), scenarios.run_with_conditions, 10),
+    Case("outage", "The same without a quorum", "seconds", (5, 50), scenarios.run_without_quorum, 10),
+    Case("restores", "Write, save, and restore", "restores", (20, 200), scenarios.restore_snapshots, 10),
     Case(
         "records",
         "100 commands",

@@ -30,8 +30,8 @@ class Growth:
     memory: float
 
     def exceeded(self, case: Case) -> list[str]:
-        """Return the names of the costs that grew by more than the case's limits, except for a known miss."""
-        cpu_limit = inf if case.known_miss else case.cpu_limit
+        """Return the names of the costs that grew by more than the case allows."""
+        cpu_limit = case.known_miss.ceiling if case.known_miss else case.cpu_limit
         checks = (("cpu", self.cpu, cpu_limit), ("memory", self.memory, case.memory_limit))
         return [name for name, growth, limit in checks if growth > limit]
 
@@ -54,7 +54,11 @@ def main(args: Sequence[str]) -> None:
         before = _growth(arguments.before, case, arguments.seconds, MAX_CYCLE_BEFORE_S) if arguments.before else None
         progress(f"[{number}/{len(cases)}] {case.name}: CPU time grew {now.cpu:.2f}x, and memory {now.memory:.1f}x")
         rows.append(_row(case, now, before))
-    misses = "\n".join(f"`{case.name}` has a known miss. {case.known_miss}" for case in cases if case.known_miss)
+    misses = "\n".join(
+        f"`{case.name}` has a known miss, and fails above {miss.ceiling:g}. {miss.reason}"
+        for case in cases
+        if (miss := case.known_miss)
+    )
     publish(arguments, "growth", args, rows, [_cpu_table(rows), _memory_table(rows)], misses)
     if failures := [f"{row['case']} ({' and '.join(row['exceeded'])})" for row in rows if row["exceeded"]]:
         sys.stdout.flush()

@@ -104,6 +104,7 @@ def _started(checkout: Path, workload: Workload, size: int) -> Iterator[_Worker]
         name = f"{workload.__module__}:{workload.__name__}"
         # The state directory has no compiled build, so every checkout runs as pure Python.
         variables = {"PYTHONPATH": str(checkout), "RAFTSIM_HOME": directory, "TMPDIR": directory}
+        variables["PYTHONOPTIMIZE"] = ""  # The workloads' assertions must run, and some of them send the requests.
         with log.open("wb") as output:
             process = subprocess.Popen(
                 [sys.executable, "-c", _START_WORKER, name, str(size), results],

@@ -77,6 +77,17 @@ def leave_faults(faults: int) -> Operations:
     return _repeat_steps(faults, add_fault)
 
 
+def restore_snapshots(restores: int) -> Operations:
+    def restore(cluster: Cluster, number: int) -> None:
+        _write_and_read(cluster, number)
+        cluster.save(f"backup-{number}")
+        cluster.write("key-0", "lost").unwrap()
+        cluster.restore(f"backup-{number}")
+        assert cluster.value("key-0") == str(number)
+
+    return _repeat_steps(restores, restore)
+
+
 # Servers and removed peers
 
 
@@ -138,6 +149,16 @@ def run_with_conditions(seconds: int) -> Operations:
         cluster.run(seconds, throughout=conditions)
 
     return _repeat_steps(1, run, clients=[{"name": "app", "count": 4, "rate": "100/s"}])
+
+
+def run_without_quorum(seconds: int) -> Operations:
+    def run(cluster: Cluster, _: int) -> None:
+        cluster.until({"client": "app", "acked": ">= 1"})
+        cluster.kill(["n1", "n2"])
+        cluster.run(seconds, throughout={"latency": {"client": "app", "p99": "1h"}})
+        cluster.repair()
+
+    return _repeat_steps(1, run, clients=[{"name": "app", "count": 32, "rate": "100/s"}])
 
 
 # A custom state machine

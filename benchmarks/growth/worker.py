@@ -17,7 +17,9 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Final
 
-from benchmarks.growth.workload import Workload
+import psutil
+
+from benchmarks.growth.workload import Operation, Workload
 from benchmarks.processes import memory_mb, reset_peak_memory
 
 WARM_UP_SIZE: Final = 2
@@ -36,8 +38,21 @@ def main() -> None:
         for number, operation in enumerate(workload(int(size))):
             if number == 0:
                 signal.raise_signal(signal.SIGSTOP)
-            started = time.process_time()
-            operation()
-            cpu_s = time.process_time() - started
+            cpu_s = cpu_time_s(operation)
             _, peak_mb = memory_mb(os.getpid())
             file.write(json.dumps({"cpu_s": cpu_s, "memory_mb": peak_mb - initial_mb}) + "\n")
+
+
+def cpu_time_s(operation: Operation) -> float:
+    """Run an operation, and return its CPU time in this process and its children, which replay a user's commands."""
+    children_before_s = _children_cpu_s()
+    started = time.process_time()
+    operation()
+    own_s = time.process_time() - started
+    return own_s + _children_cpu_s() - children_before_s
+
+
+def _children_cpu_s() -> float:
+    exited = os.times()
+    running = [child.cpu_times() for child in psutil.Process().children(recursive=True)]
+    return exited.children_user + exited.children_system + sum(times.user + times.system for times in running)

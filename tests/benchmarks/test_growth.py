@@ -1,16 +1,18 @@
 """The growth benchmark's workloads run, and its verdict follows from the measurements."""
 
 import json
+import sys
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
+from subprocess import PIPE, Popen
 
 import pytest
 
 from benchmarks.growth import command
 from benchmarks.growth.cases import CASES
 from benchmarks.growth.measurement import Cost
-from benchmarks.growth.worker import WARM_UP_SIZE
+from benchmarks.growth.worker import WARM_UP_SIZE, cpu_time_s
 from benchmarks.systems import BenchmarkError
 
 pytestmark = [pytest.mark.integration, pytest.mark.linux]
@@ -44,6 +46,29 @@ def test_measurement_reports_both_sizes():
     case = replace(CASES[0], sizes=(1, 2))
     costs = command.measure(Path(__file__).parents[2], case, 0.001)
     assert [type(cost) for cost in costs] == [Cost, Cost]
+
+
+@pytest.mark.parametrize("has_exited", [False, True])
+def test_cpu_time_includes_child_processes(has_exited):
+    program = "import sys, time\nwhile time.process_time() < 0.2: pass\nprint(flush=True)\nsys.stdin.read()"
+    with Popen([sys.executable, "-c", f"input()\n{program}"], stdin=PIPE, stdout=PIPE, bufsize=0) as child:
+
+        def operation():
+            child.stdin.write(b"\n")
+            child.communicate() if has_exited else child.stdout.readline()
+
+        assert cpu_time_s(operation) > 0.1
+
+
+def failing_workload(_):
+    assert not "done"
+    yield lambda: None
+
+
+def test_failed_check_fails_the_run_even_if_python_optimizes(monkeypatch):
+    monkeypatch.setenv("PYTHONOPTIMIZE", "1")
+    with pytest.raises(BenchmarkError, match="AssertionError"):
+        command.measure(Path(__file__).parents[2], replace(CASES[0], workload=failing_workload), 0.001)
 
 
 def test_before_runs_the_other_checkouts_code(tmp_path, monkeypatch):
@@ -85,4 +110,10 @@ def test_known_miss_is_shown_and_only_excuses_cpu_time(script_rounds, capsys):
     command.main(["-cases=replacements"])
     assert "| missed" in capsys.readouterr().out
     with pytest.raises(BenchmarkError, match=r"replacements \(memory\)"):
+        command.main(["-cases=replacements"])
+
+
+def test_known_miss_fails_if_it_gets_worse(script_rounds):
+    script_rounds(*[(25, 10)] * 3)
+    with pytest.raises(BenchmarkError, match=r"replacements \(cpu\)"):
         command.main(["-cases=replacements"])
