@@ -429,6 +429,18 @@ def unconfirmed() -> Host:
     return host
 
 
+@pytest.mark.parametrize(("changes", "campaigns"), [(1, True), (2, False)], ids=["demoted", "replaced"])
+def test_old_disk_campaigns_only_until_another_disk_has_its_vote(changes: int, campaigns: bool) -> None:
+    """After a restart, it doesn't know that the changes are committed. As the leader, it would count as the voter."""
+    initial = of("a", "b", "c")
+    demoted = simple(initial, [Change(LEARNER, "c")])
+    replaced = simple(demoted, [Change(VOTER, "c", incarnation=7)])
+    entries = [Entry(1, CONFIG, config) for config in (demoted, replaced)[:changes]]
+    host = Host("c", [*log_of(initial), *entries], hard=HardState(1))
+    host.time_out()
+    assert [vote.dst for vote in host.take()] == (["a", "b"] if campaigns else [])
+
+
 def confirmation(src: str, *, knows: int = 7, term: int = 0) -> IncarnationCheck:
     return IncarnationCheck(term, src, "c", 5, knows=knows, begun=term > 0, answer=True)
 

@@ -153,7 +153,7 @@ def non_voter_stands() -> None:
 
     Source: Raft dissertation section 4.2.1 (only voters can vote or be elected); consul#6979
     """
-    edit(election, "on_timeout", ("if not any(", "if False and any("))
+    edit(election, "on_timeout", ("if not _may_campaign(raft)", "if False"))
 
 
 @mutant("B31", "half of the votes is enough to win", needs=("partition",), failed_check="voters only")

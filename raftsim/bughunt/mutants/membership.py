@@ -153,7 +153,7 @@ def leaving_server_never_stands() -> None:
 
     Source: Dissertation section 4.2.2 (the two-server case); copycat#117, openraft 0023cff1, camunda#57390
     """
-    edit(election, "on_timeout", ("in raft.configs", "in raft.configs[-1:]"))
+    edit(election, "_may_campaign", ("in raft.configs", "in raft.configs[-1:]"))
 
 
 @with_reproducer(change_overwritten)

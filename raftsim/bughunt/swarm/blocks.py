@@ -67,7 +67,8 @@ def holds_committed_log(world: World) -> bool:
 
 
 def _campaigns(raft: Raft) -> bool:
-    return any(config.has_vote(raft.id, raft.bootstrap.incarnation) for _, config in raft.configs)
+    configs = raft.configs[-1:] if raft.config.is_voter(raft.id) else raft.configs
+    return any(config.has_vote(raft.id, raft.bootstrap.incarnation) for _, config in configs)
 
 
 def _is_electable(candidate: Raft, survivors: list[Raft]) -> bool:

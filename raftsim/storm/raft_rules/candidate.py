@@ -49,9 +49,10 @@ class Candidate:
         server.require_new_timer(_TIMEOUT, now)
         settings = raft.settings
         hears_leader = before.leader is not None and now < server.leader_contact + settings.election_timeout_min_s
+        was_replaced = raft.config.is_voter(raft.id) and not server.has_vote(raft.config)
         if not may_campaign or (settings.own_timeout and hears_leader):
             server.require_same_state(rule.CAMPAIGN, _TIMEOUT)
-        elif any(server.has_vote(config) for _, config in raft.configs):
+        elif not was_replaced and any(server.has_vote(config) for _, config in raft.configs):
             self._attempts += 1
             self._check_campaign(_TIMEOUT, now, pre=settings.pre_vote)
             self._check_randomness()
