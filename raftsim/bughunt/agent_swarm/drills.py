@@ -67,10 +67,13 @@ async def outage(operator: Operator, fault: str, servers: str, *, until_dead: bo
     if until_dead:
         await asyncio.sleep(deployment.setup.dead_after_s + operator.rng.uniform(0, 15))
     next(active, None)
-    await _check_catch_up(operator, names, fault)
+    # No member dials a server that was removed as dead. If it's empty, it only has the balancer's address, which may
+    # lead to the server itself until its next attempt.
+    may_retry = fault == "wipe" and until_dead and deployment.setup.balancer
+    await _check_catch_up(operator, names, fault, PROMPT_S + (deployment.setup.retry_interval_s if may_retry else 0))
 
 
-async def _check_catch_up(operator: Operator, names: list[str], fault: str) -> None:
+async def _check_catch_up(operator: Operator, names: list[str], fault: str, limit_s: float) -> None:
     world = operator.world
     started_s, sent_before = world.now, world.links.sent_bytes.copy()
     target = max(status["applied_index"] for status in map(world.status, world.names) if status)
@@ -80,7 +83,7 @@ async def _check_catch_up(operator: Operator, names: list[str], fault: str) -> N
         behind = [name for name in names if not (status := world.status(name)) or status["applied_index"] < target]
         return (problem or f"{behind[0]} is behind") if behind else ""
 
-    async with operator.within(PROMPT_S, CATCH_UP, f"catching up after a {fault}"):
+    async with operator.within(limit_s, CATCH_UP, f"catching up after a {fault}"):
         await operator.until(find_problem)
     written = operator.deployment.client_bytes()
     limit = _TRAFFIC_FACTOR * written + _IDLE_BYTES_PER_S * (world.now - started_s + 1)
