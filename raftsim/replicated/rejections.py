@@ -116,7 +116,7 @@ def _union_text(values: Any) -> str:
 
 def _attributes(error: Exception) -> dict[str, Any]:
     slots = {name: getattr(error, name) for name in _slots(type(error)) if hasattr(error, name)}
-    return vars(error) | slots
+    return {**getattr(error, "__dict__", {}), **slots}  # A compiled exception has no `__dict__`.
 
 
 def _slots(kind: type) -> list[str]:
