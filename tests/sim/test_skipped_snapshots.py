@@ -1,6 +1,7 @@
 """A command on a large class rarely encodes its state, and a simulation still finds each kind of bug in it."""
 
 from collections import Counter
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, field
 from uuid import uuid4
 
@@ -119,6 +120,17 @@ class ResetByRestore(Store):
 class RefusedByRestore(ResetByRestore):
     def __post_init__(self):
         assert "rare" not in self.texts
+
+
+@pytest.fixture(autouse=True)
+def closed_clusters(monkeypatch):
+    """Close each test's clusters, because simulated agents patch the whole process until then."""
+    simulated = Cluster.simulated
+    with ExitStack() as stack:
+        monkeypatch.setattr(
+            Cluster, "simulated", lambda *args, **options: stack.enter_context(closing(simulated(*args, **options)))
+        )
+        yield
 
 
 @pytest.fixture
