@@ -101,9 +101,13 @@ async def test_peer_that_starts_late_and_does_not_dial_is_still_found(
 ) -> None:
     caplog.set_level("DEBUG", "raftsim.rpc")
     a = await peers.start("n1", knows="n2")
-    await eventually(lambda: len(caplog.messages) >= 4, "some attempts failed")
-    assert set(caplog.messages) == {caplog.messages[0]}
-    assert peers.addresses["n2"] in caplog.messages[0]
+
+    def attempts() -> list[str]:
+        """Return the messages about n2. Servers in this process's other threads use the same logger."""
+        return [message for message in caplog.messages if peers.addresses["n2"] in message]
+
+    await eventually(lambda: len(attempts()) >= 4, "some attempts failed")
+    assert len(set(attempts())) == 1
     await peers.start("n2")
     await connected(a)
 
