@@ -1,7 +1,8 @@
 /**
  * Reads membership requests, and shows them as the operator API calls that they correspond to.
  *
- * A trace records a request after the HTTP layer has parsed it, and its schema doesn't cover these fields.
+ * A trace records a request after the HTTP layer has parsed it, and its schema doesn't cover these fields. So a
+ * graceful leave appears as a `DELETE`, and a request with a bad token doesn't appear at all.
  */
 
 /** The step and the API's keyword for each operation. */
