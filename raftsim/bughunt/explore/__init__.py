@@ -15,4 +15,7 @@
 Time isn't modeled, so pre-vote, check-quorum, leader stickiness, and fast failover are disabled. Joint configurations,
 lost disks, and snapshots aren't explored either. Neither are events that arrive while a disk write is in progress,
 except that a server may crash before any write.
+
+A leader that has removed itself steps down without a handover, and any voter can campaign at any point afterward. The
+checks that delay a requested change are skipped, so a leader starts some changes that a live server would hold back.
 """
