@@ -17,7 +17,7 @@ from raftsim.network.discovery_request import CONNECT_S
 from raftsim.network.listening import BACKLOG
 
 _logger: Final = logging.getLogger("raftsim.agent")
-MAX_CONNECTIONS: Final = 64
+MAX_CONNECTIONS: Final = 64  # Beyond this, the oldest connection is closed.
 _READ_BYTES: Final = 64 << 10
 
 

@@ -17,7 +17,7 @@ from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, de
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.server.discovery_view import MAX_INITIAL_SERVERS
 
-CONNECT_S: Final = 5.0
+CONNECT_S: Final = 5.0  # After this long, the server is considered unreachable.
 ANSWER_S: Final = 25.0  # Long enough for a membership change to wait for a leader and for earlier changes.
 
 

@@ -6,7 +6,8 @@ reading remembers its run, and converts the timestamp when the two are compared 
 plain numbers, because some serializers reject subclasses of `float`.
 
 A plain number doesn't say where it came from, but its last digits do. Programs add whole milliseconds to a reading to
-get a deadline, so the digits below a millisecond identify that reading.
+get a deadline, so the digits below a millisecond identify that reading. A deadline therefore can't be converted if it
+was rounded or scaled (as in pyrate-limiter), or if it has random jitter or a fraction of a millisecond.
 """
 
 from __future__ import annotations

@@ -30,7 +30,7 @@ def text() -> str:
 def _by_check(mutants: Iterable[Mutant]) -> Iterator[str]:
     check = attrgetter("failed_check")
     for name, group in groupby(sorted(mutants, key=check), check):
-        yield f"These bugs fail the `{name}` check:\n"
+        yield f"Caught by `{name}`:\n"
         yield "".join(map(_entry, group))
 
 

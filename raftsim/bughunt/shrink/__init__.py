@@ -11,5 +11,6 @@
 - `inevitable.py`: finds the last point at which the failure could be avoided, using `branched_run.py`
 
 If the failure is one of the scenario's own assertions, a candidate must have the same faults as the original run and be
-given as much time. Candidates are parsed and run like any other scenario.
+given as much time. No candidate may change the clock drift that leases allow, because correct servers could then fail.
+Candidates are parsed and run like any other scenario.
 """

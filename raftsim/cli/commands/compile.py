@@ -32,8 +32,8 @@ def compile_(*, pgo: bool, remove: bool) -> int:
     produce the same results as before. The build is tied to the installed version of raftsim, so recompile after you
     upgrade. It's never used for live servers, runs with a mutant, or scenarios written in Python.
 
-    Compiling requires mypyc and a C compiler, and takes up to two minutes on two cores. If either is missing, this
-    command shows how to install it.
+    Compiling can take a few minutes, and requires mypyc and a C compiler. If either is missing, this command shows how
+    to install it.
 
     The exit code is 0 if the compiled build is ready and 1 if the build fails.
     """

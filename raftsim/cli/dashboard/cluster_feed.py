@@ -16,7 +16,7 @@ from raftsim.local_cluster.status_changes import Change
 from raftsim.local_cluster.supervise import watch_changes
 from raftsim.trace.sentences import quorum_change
 
-MAX_EVENTS: Final = 200
+MAX_EVENTS: Final = 200  # Beyond this, the oldest events are dropped.
 _PRE_VOTE_LABELS: Final = ("PRE-CANDIDATE", "FOLLOWER")  # a server that loses a pre-vote alternates between these
 MEMBERSHIP_LABELS: Final = ("REMOVED", "ADDED", "PROMOTED", "DEMOTED")
 _ROLE_MEANINGS: Final = {"PRE-CANDIDATE": "has no leader", "CANDIDATE": "asks for votes", "LEADER": "won the election"}

@@ -21,7 +21,7 @@ from raftsim.trace.sentences import printable
 
 # The characters in each code block. Together they stay below GitHub's limit of 65,536 characters for an issue.
 MAX_BLOCK_LENGTH: Final = 5_000
-MAX_LOG_LENGTH: Final = 8_000
+MAX_LOG_LENGTH: Final = 8_000  # The earlier lines are only in the finding's log file.
 MAX_SPAN_LENGTH: Final = 500
 LISTED_SEEDS: Final = 20
 KEY_LOG_LINES: Final = 5

@@ -13,7 +13,7 @@ from raftsim.grader.results.recording import OWN_NOTE
 from raftsim.grader.simulating.run import Run
 
 MAX_LOG_LINES: Final = 50_000  # number of lines to keep from the end of a run
-MAX_LOG_LINE_LENGTH: Final = 500
+MAX_LOG_LINE_LENGTH: Final = 500  # A longer line is truncated.
 REPEATS: Final = 3  # how often a line must appear to count as repeating
 _SEVERITIES: Final = (re.compile(r"\b(?:ERROR|FATAL|CRITICAL)\b"), re.compile(r"\bWARN(?:ING)?\b"))
 _HEX_NUMBER: Final = re.compile(r"\b0x[0-9a-f]+\b")

@@ -14,7 +14,7 @@ from raftsim.ops.logs.log_line import Level, LogLine
 
 MAX_GROUPS: Final = 1000  # Beyond this, the lines of the least important groups are only counted.
 MAX_VARIANTS: Final = 20  # Beyond this, lines that start alike are grouped by the class of their inner error.
-MAX_SOURCES: Final = 16  # per group
+MAX_SOURCES: Final = 16  # per group. Lines from other sources are counted, but don't extend its time range.
 
 _TEMPLATE_CHARS: Final = 300  # from each end of a text
 _OPENING_WORDS: Final = 3

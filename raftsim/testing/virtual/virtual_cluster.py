@@ -47,11 +47,8 @@ class VirtualCluster(FaultMethods):
     All times are virtual, and the methods that wait are coroutines. There's no `environment` method, because other
     processes can't reach these servers.
 
-    The servers are named `n1`, `n2`, and so on. You can also pass `leader` for the current leader, `follower` for the
-    first running follower, or `client` for the host that the program runs on. Methods that change a server return its
-    name. On failure, methods raise ClusterError with a one-sentence message.
-
-    A duration is a number of seconds, a `timedelta`, or a string such as `"1m30s"`. `within` overrides `timeout_s`.
+    Server names, durations, and errors are the same as in `RaftsimCluster`. You can also pass `client` for the host
+    that the program runs on.
     """
 
     _other_hosts = (CLIENT,)
