@@ -40,7 +40,7 @@ class ServerLoop:
 
     def __init__(self, directory: Path) -> None:
         self._log = (directory / "agents.log").open("a", encoding="utf-8")
-        self._propagated = _LOGGER.propagate
+        self._logger_settings = (_LOGGER.level, [*_LOGGER.handlers], _LOGGER.propagate)
         self.logs = Logs("INFO", as_json=False, stream=self._log)
         self.logs.release()
         self._loop = asyncio.new_event_loop()
@@ -57,7 +57,8 @@ class ServerLoop:
         self._loop.close()
         self.logs.close()
         self._log.close()
-        _LOGGER.propagate = self._propagated
+        level, _LOGGER.handlers, _LOGGER.propagate = self._logger_settings
+        _LOGGER.setLevel(level)
 
 
 class _ThisProcess(ProcessId):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from contextlib import closing
 
 import pytest
@@ -38,6 +39,15 @@ def test_cluster_is_reused_until_its_membership_changes(pool):
     route = f"/v1/operator/raft/peer?address={cluster.rpc_address('follower')}"
     assert cluster._local.select("leader").send("DELETE", route, None, cluster._local.credentials, 30)[0] == 200
     assert acquire().configuration().voters == ("n1", "n2", "n3")
+
+
+def test_closing_restores_the_logger(pool, monkeypatch, caplog):
+    logger, handler = logging.getLogger("raftsim"), logging.NullHandler()
+    caplog.set_level(logging.ERROR, logger.name)
+    monkeypatch.setattr(logger, "handlers", [handler])
+    pool.acquire(SPEC, in_process=True)
+    pool.close()
+    assert (logger.level, logger.handlers, logger.propagate) == (logging.ERROR, [handler], True)
 
 
 def test_reuse_heals_a_paused_server(pool):
