@@ -71,6 +71,23 @@ def _default_colors() -> None:
     reset_color_flags()
 
 
+@pytest.fixture(autouse=True)
+def _no_open_agents() -> Iterator[None]:
+    """Fail a test that leaves a cluster of simulated agents open, because its patches would break later tests."""
+    yield
+    module = sys.modules.get("raftsim.scenario.agents.agent_target")  # Most tests never import it.
+    if module is not None and (target := module._this_thread.target) is not None:
+        target.close()
+        pytest.fail("the test didn't close its cluster in the agent tier. Use a `with` block", pytrace=False)
+
+
+@pytest.fixture(scope="module")
+def _raftsim_pool(_raftsim_pool):
+    """Stop the servers of `raftsim_cluster` after each file. In-process ones would log during later files' tests."""
+    yield _raftsim_pool
+    _raftsim_pool.close()
+
+
 @pytest.fixture(scope="session", autouse=True)
 def _separate_nested_runs(tmp_path_factory: pytest.TempPathFactory) -> None:
     """Keep a pytest that a test starts from deleting the files of earlier test runs, which can take minutes."""
