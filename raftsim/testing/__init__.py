@@ -15,6 +15,7 @@ modules report what a pass proved, and `unused_names.py` finds settings that hav
 `derived_rules.py` and `replica_invariants.py` test a custom state machine. `class_search/` first tests it without a
 cluster, and `first_calls.py` passes the results to the examples. With a previous version of the class,
 `version_search.py` compares the two, and `rollout.py` upgrades the servers.
+`generated_steps.py` has the steps that `strategies.py` chooses from.
 `storms.py` and `varied_setup.py` adapt the generators in `raftsim.storm`.
 
 pytest discovers the plugin automatically once raftsim is installed.

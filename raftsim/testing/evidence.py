@@ -23,18 +23,23 @@ BUILT_IN: Final = "built-in rules"  # the source of the actions that the test's 
 _MAX_REASONS: Final = 20  # for each result
 _MAX_REASON_CHARS: Final = 300
 _MANY_ATTEMPTS: Final = 20  # A step can be impossible a few times by chance, such as while there's no leader.
+_GENERATED: Final = {FAULT: "generated faults", STEP: "generated steps", REQUEST: "generated membership changes"}
 
 
 Location = tuple[str, int]  # a file and a line
 
 
 class Action(NamedTuple):
-    """`source` is the rule or setting that caused the action. `target` is a fault's selector."""
+    """`source` is the rule or setting that caused the action. `target` is a fault's selector.
+
+    `is_generated` means that one of raftsim's strategies chose the action, rather than the test's author.
+    """
 
     source: str
     kind: str
     name: str
     target: str = ""
+    is_generated: bool = False
 
 
 class Gap(NamedTuple):
@@ -154,7 +159,7 @@ class Evidence:
             if not tally.results[OK]:
                 yield Gap(f"{rule} never succeeded in {tally.explain()}", source=rule)
         successful = {(action.source, action.kind) for action, tally in self.actions.items() if tally.results[OK]}
-        for action, tally in self.actions.items():
+        for action, tally in self._chosen_actions().items():
             if action.source == BUILT_IN or action.source in derived or tally.results[OK]:
                 continue
             is_one_of_many = action.kind in (FAULT, STEP) and (action.source, FAULT) in successful
@@ -163,6 +168,18 @@ class Evidence:
                 failure = {REQUEST: "never succeeded", CHECK: "never ran"}.get(action.kind, "never took effect")
                 message = f"{action.source}: {subject} {failure} in {tally.explain()}"
                 yield Gap(message, is_skipped_check=action.kind == CHECK, source=action.source)
+
+    def _chosen_actions(self) -> dict[Action, Tally]:
+        """Return the actions as the test's author chose them, which makes all generated actions of a kind one action.
+
+        No number of attempts shows that a single generated step is useless. Hypothesis repeats parts of its examples,
+        so every attempt may come at a point where the step is impossible.
+        """
+        tallies: defaultdict[Action, Tally] = defaultdict(Tally)
+        for action, tally in self.actions.items():
+            chosen = Action(action.source, action.kind, _GENERATED[action.kind]) if action.is_generated else action
+            tallies[chosen].merge(tally)
+        return tallies
 
 
 def _count(count: int, noun: str) -> str:

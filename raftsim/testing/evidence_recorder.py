@@ -45,6 +45,7 @@ class EvidenceRecorder:
         self.source = "test"
         self.evidence = Evidence(examples=1)
         self._context = context
+        self._is_generated = False
         # These results are only known at the end.
         self._faults: list[tuple[Action, list[Watch]]] = [
             (Action("head", FAULT, "background"), [watch]) for watch in context.background
@@ -53,7 +54,7 @@ class EvidenceRecorder:
         self._required_checks: dict[Action, str] = {}
         self._unawaited: list[tuple[Action, Ticket]] = []
         context.on_attempt = self._add_request
-        context.on_unawaited = lambda name, ticket: self._unawaited.append((Action(self.source, REQUEST, name), ticket))
+        context.on_unawaited = lambda name, ticket: self._unawaited.append((self._named(REQUEST, name), ticket))
 
     @contextmanager
     def attributing_to(self, source: str) -> Iterator[None]:
@@ -63,6 +64,15 @@ class EvidenceRecorder:
         finally:
             self.source = outer
 
+    @contextmanager
+    def marking_generated(self, is_generated: bool) -> Iterator[None]:
+        """Record whether the block's step came from one of raftsim's strategies."""
+        outer, self._is_generated = self._is_generated, is_generated
+        try:
+            yield
+        finally:
+            self._is_generated = outer
+
     def note_truth_values(self) -> None:
         """Put the failed outcomes that the test uses as booleans in the evidence, until `warn_about_truth_values`."""
         TRUTH_VALUE_NOTES.set(self.evidence.notes)
@@ -71,7 +81,7 @@ class EvidenceRecorder:
         TRUTH_VALUE_NOTES.set(None)
 
     def _add_request(self, name: str, result: str, reason: str) -> None:
-        self.evidence.actions[Action(self.source, REQUEST, name)].add(result, reason)
+        self.evidence.actions[self._named(REQUEST, name)].add(result, reason)
 
     def require_check(self, source: str, name: str, reason: str) -> None:
         """Count a check as skipped for `reason`, unless `add_check` follows."""
@@ -90,7 +100,7 @@ class EvidenceRecorder:
             self.evidence.actions[action].add(NO_EFFECT, end.problem)
             raise
         if isinstance(step.action, Put):
-            self._batches.append((Action(self.source, REQUEST, "write"), context.batches[-1]))
+            self._batches.append((self._named(REQUEST, "write"), context.batches[-1]))
         if new_watches := [watch for watch in context.effects.watches if watch not in watches]:
             self._faults.append((action, new_watches))
         elif action.kind == FAULT and rows.issuperset(context.fault_table.rows):
@@ -101,11 +111,14 @@ class EvidenceRecorder:
     def _action(self, step: Step) -> Action:
         match step.action:
             case InjectFault(kind=kind, server=server):
-                return Action(self.source, FAULT, kind.name, server.text)
+                return self._named(FAULT, kind.name, server.text)
             case Hold() | LinkStep() | PartitionStep() | StopStep():
-                return Action(self.source, FAULT, step.verb)
+                return self._named(FAULT, step.verb)
             case _:
-                return Action(self.source, STEP, step.verb)
+                return self._named(STEP, step.verb)
+
+    def _named(self, kind: str, name: str, target: str = "") -> Action:
+        return Action(self.source, kind, name, target, self._is_generated)
 
     def total(self) -> Evidence:
         """Return the evidence so far, including the effects of active faults."""

@@ -21,6 +21,7 @@ from raftsim.scenario.steps.run_context import Line
 from raftsim.testing import evidence_totals
 from raftsim.testing.evidence import Evidence
 from raftsim.testing.evidence_recorder import EventCounts
+from raftsim.testing.generated_steps import is_generated
 from raftsim.testing.hypothesis_versions import after_example, in_example, is_failure, lost_feature
 from raftsim.testing.tested_cluster import TestedCluster
 
@@ -95,6 +96,7 @@ def start_example(
     random_state = random.getstate()
     cluster = cluster_class._simulated(choices["seed"], _show_line, keys, [events])
     random.setstate(random_state)  # The agent tier seeds the global generator, which a strategy must not change.
+    cluster._is_generated = is_generated  # A mutant's copy of the package would import its own steps.
     cluster._recorder.evidence.events = events.counts
     cluster._recorder.evidence.tiers.add(keys.get("tier", PROTOCOL))
     if in_example():

@@ -9,53 +9,20 @@ from typing import Final, Unpack
 
 from hypothesis import strategies as st
 
-from raftsim.faults.kinds.links import Isolate
-from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario.language.head_types import Head
 from raftsim.testing.examples import cluster_choices, ignored_keys, start_example
+from raftsim.testing.generated_steps import CHANGES, LISTED_FAULTS, SINGLE_FAULTS
 from raftsim.testing.tested_cluster import Step, TestedCluster
 
 # Maximum number of steps in a list. The average length is about 20% lower, because very short lists would miss bugs
 # that need several faults in a row.
 MAX_STEPS: Final = 20
 
-_SERVERS: Final = ("leader", "leader", "follower")
-_TIMES: Final = ("100ms", "1s")
-_FAULTS: Final[list[Step]] = [
-    *({kind.name: server} for server in _SERVERS for kind in (Crash, Isolate, Pause)),
-    *({verb: "all"} for verb in ("restart", "restart", "heal", "heal", "resume")),
-    *({"run": time} for time in _TIMES),
-    *({"disk": {"node": server, "stall": time}} for server in ("leader", "follower") for time in _TIMES),
-    {"clock": {"node": "follower", "rate": 1.5}},
-]
-# These selectors aren't random, so that deleting a step while shrinking doesn't change the later steps' servers.
-_TARGETS: Final = ("leader", "follower:1", "follower:2", ["follower:1", "follower:2"], ["leader", "follower:1"])
-_SINGLE_FAULTS: Final[list[Step]] = [
-    *({"run": time} for time in ("1s", "100ms", "5ms", "1ms")),
-    *({verb: "all"} for verb in ("restart", "heal", "resume")),
-    *({kind.name: servers} for kind in (Crash, Isolate, Pause) for servers in _TARGETS),
-    *({"disk": {"node": servers, "stall": "1s"}} for servers in _TARGETS),
-    {"partition": [["leader", "follower:1"], {"others": ["leader", "follower:1"]}]},
-    {"clock": {"node": "follower:1", "rate": 1.5}},
-]
-# Changing several voters takes joint consensus. Only `minority` can select servers that are down.
-_CHANGES: Final[list[Step]] = [
-    {"attempt": request, **options}
-    for options in ({"within": "2s"}, {"wait": False})
-    for request in (
-        *({change: servers} for change in ("remove", "demote") for servers in _TARGETS),
-        {"add": 1},
-        {"add": 2},
-        {"promote": "all"},
-        {"remove": "minority"},
-    )
-]
-
 
 def fault_steps() -> st.SearchStrategy[Step]:
     """Generate a step that injects or clears a fault, or lets time pass. Pass it to `TestedCluster.fault`."""
-    return st.sampled_from(_SINGLE_FAULTS)
+    return st.sampled_from(SINGLE_FAULTS)
 
 
 def membership_changes() -> st.SearchStrategy[Step]:
@@ -63,7 +30,7 @@ def membership_changes() -> st.SearchStrategy[Step]:
 
     Half of the steps don't wait for the response, so that later faults and changes overlap with them.
     """
-    return st.sampled_from(_CHANGES)
+    return st.sampled_from(CHANGES)
 
 
 @st.composite
@@ -74,7 +41,7 @@ def faults(draw: st.DrawFn, most: int = MAX_STEPS, *, membership: bool = False) 
     lists also contain `membership_changes`.
     """
     # None comes first because failing examples shrink toward the first element.
-    choices = [*[None] * 4, *_FAULTS, *(_CHANGES if membership else ())]
+    choices = [*[None] * 4, *LISTED_FAULTS, *(CHANGES if membership else ())]
     steps = draw(st.lists(st.sampled_from(choices), min_size=most, max_size=most))
     return [step for step in steps if step is not None]
 

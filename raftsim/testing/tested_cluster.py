@@ -40,6 +40,7 @@ class TestedCluster(Cluster):
         self._storm_faults: list[ActiveFault] = []  # those that could keep a server from starting or catching up
         self._in_storm = False
         self._before_request: Callable[[bytes | tuple[Any, ...]], None] = lambda _: None
+        self._is_generated: Callable[[Step], bool] = lambda _: False
         self._recorder = EvidenceRecorder(context)
         for condition in scenario.expect:
             self._recorder.require_check("expect", condition.text, "call check_expectations() at the end of the test")
@@ -56,7 +57,8 @@ class TestedCluster(Cluster):
         verb = next((key for key in step if key in VERBS), next(iter(step), ""))
         options = {key: value for key, value in step.items() if key != verb}
         try:
-            self._execute(verb, step.get(verb), options)
+            with self._recorder.marking_generated(self._is_generated(step)):
+                self._execute(verb, step.get(verb), options)
         except Ended as end:
             if end.verdict not in (INVALID, VACUOUS):
                 raise

@@ -5,12 +5,21 @@ import warnings
 from threading import Lock
 
 import pytest
-from hypothesis import Phase, assume, given, settings
+from hypothesis import Phase, assume, find, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, invariant, precondition, rule
 
 from raftsim.scenario import Cluster, Ended, RequestFailed
-from raftsim.testing import ClusterSettings, ClusterStateMachine, VacuousTestWarning, clusters, simulate
+from raftsim.testing import (
+    ClusterSettings,
+    ClusterStateMachine,
+    VacuousTestWarning,
+    clusters,
+    fault_steps,
+    faults,
+    membership_changes,
+    simulate,
+)
 from raftsim.testing.evidence_totals import collecting
 from tests.replicated.banks import Bank
 
@@ -154,14 +163,60 @@ def test_other_faults_do_not_hide_one_that_is_never_possible():
     assert "crash follower:3 never took effect" in warning_of(with_rule(action))
 
 
+def generated(strategy, step):
+    """Return the strategy's own copy of a step."""
+    options = settings(**SHORT | {"max_examples": 1000})  # enough to try every step
+    return find(strategy, lambda candidate: candidate == step, settings=options)
+
+
+@pytest.mark.parametrize("mutant", ["", "half-is-enough"])
+def test_generated_step_may_always_be_impossible(mutant):
+    [possible] = generated(faults(1), [{"crash": "leader"}])
+    [impossible] = generated(faults(1), [{"crash": "follower"}])
+
+    def action(cluster):
+        cluster.fault(possible)
+        cluster.kill("all")
+        for _ in range(5):
+            cluster.fault(impossible)
+        cluster.repair()
+
+    assert run(with_rule(action, mutant=mutant))[1].startswith("faults: 16 crash")
+    impossible = dict(impossible)
+    assert "crash follower never took effect in 40 attempts" in warning_of(with_rule(action, mutant=mutant))
+
+
+def test_generated_faults_that_never_take_effect_get_one_warning():
+    steps = [generated(fault_steps(), {verb: "leader"}) for verb in ("isolate", "pause")]
+
+    def action(cluster):
+        cluster.kill("all")
+        for step in steps * 2:
+            cluster.fault(step)
+        cluster.repair()
+
+    assert "act: generated faults never took effect in 32 attempts" in warning_of(with_rule(action))
+
+
+def test_generated_membership_changes_only_get_a_warning_if_none_succeeds():
+    impossible, possible = (
+        generated(membership_changes(), {"attempt": request, "within": "2s"})
+        for request in ({"promote": "all"}, {"add": 1})
+    )
+    test = with_rule(lambda cluster: cluster.fault(impossible))
+    assert "act: generated membership changes never succeeded" in warning_of(test)
+    test = with_rule(lambda cluster: (cluster.fault(impossible), cluster.fault(possible)))
+    assert "4 ok" in run(test, step_count=2)[0]
+
+
 def test_named_setting_makes_the_fault_possible():
     def action(cluster):
         cluster.fault(CUT_POWER)
         cluster.attempt({"remove": "follower:1"}, wait=False)
         cluster.run("100ms")
 
-    _, faults = run(with_rule(action, cluster_settings=ClusterSettings(disk_form="bytes")), step_count=2)
-    assert "cut_power" in faults
+    _, effects = run(with_rule(action, cluster_settings=ClusterSettings(disk_form="bytes")), step_count=2)
+    assert "cut_power" in effects
 
 
 def test_rules_that_never_run_get_warnings():
@@ -276,9 +331,9 @@ def test_summary_counts_what_happened_in_complete_examples(tier):
 
     with collecting() as totals:
         check()
-    [(requests, faults)] = totals.summaries
+    [(requests, effects)] = totals.summaries
     assert requests == "2 examples; test: 4 ok, 2 refused"
-    assert re.match(r"faults: 2 crash; 4 elections, 2 removals, [1-9]\d* snapshots", faults)
+    assert re.match(r"faults: 2 crash; 4 elections, 2 removals, [1-9]\d* snapshots", effects)
 
 
 @pytest.mark.hypothesis
