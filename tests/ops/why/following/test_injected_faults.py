@@ -111,6 +111,7 @@ def test_recording_of_faults_passes(tmp_path):
         for fault in ("loss", "clog", "read_only", "clock", "slow", "partition"):
             run(site, f"cluster {CASES[fault][0]}")
         run(site, "cluster heal -all")
+        wait_until(site._write)  # During an election, the recording would expect no leader, and a replay may have one.
         run(site, f"record -o={tmp_path / 'faults.yaml'}")
     finally:
         site.raftsim("cluster destroy")
