@@ -14,6 +14,10 @@ remaining data (peers.json).
 It isn't safe to simply reinstate the old vote once the server has caught up. A vote that the lost disk cast in a higher
 term may still be in flight to a candidate, and the server could then vote a second time in that term.
 
+An old disk may return, and campaign in the same term as its replacement. A vote request therefore carries the
+candidate's incarnation too, and the reply echoes it (election.py). Replies to a leader don't need that echo, because
+their term has only one leader.
+
 The initial servers exchange their incarnations in discovery, and the initial configuration lists them. A disk that's
 replaced during the bootstrap is therefore handled like any other. A server only starts the first election once all of
 the other initial servers have connected to it, which shows that none has chosen another cluster (server/discovery.py).

@@ -17,7 +17,8 @@ from raftsim.raft.log import Entry, SnapshotMeta
 class Vote:
     """RequestVote: a candidate's request for a vote in `term`.
 
-    If `pre` is set, this is a pre-vote, which the voter doesn't record.
+    If `pre` is set, this is a pre-vote, which the voter doesn't record. `incarnation` is None if the candidate runs
+    0.5.0 or earlier.
     """
 
     term: int
@@ -27,6 +28,7 @@ class Vote:
     last_term: int
     pre: bool = False
     force: bool = False  # the leader requested this election (leadership transfer), so stickiness doesn't apply
+    incarnation: int | None = None
 
 
 @dataclass(slots=True)
@@ -34,7 +36,8 @@ class VoteReply:
     """The reply to a Vote.
 
     If the vote is granted, `term` is the requested term. If it's rejected, `term` is the voter's own term, and `reason`
-    is one of the values in vote_refusals.py.
+    is one of the values in vote_refusals.py. `candidate_incarnation` echoes the request's `incarnation`. It's None if
+    either server runs 0.5.0 or earlier.
     """
 
     term: int
@@ -44,6 +47,7 @@ class VoteReply:
     pre: bool = False
     reason: str = ""
     incarnation: int = 0
+    candidate_incarnation: int | None = None
 
 
 @dataclass(slots=True)

@@ -26,7 +26,7 @@ RECORDED_NAMES: Final[Mapping[str, str]] = {
 }
 
 
-# These fields are almost always None, False, or empty, so they're recorded only when set.
+# These fields are often None, False, or empty, so they're recorded only when set.
 RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "Append": ("lost_by", "urgent"),
     "AppendReply": ("urgent", "sync_ms"),
@@ -39,6 +39,8 @@ RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "PlannedChange": ("rule", "address"),
     "Query": ("data_only",),
     "Restored": ("commit",),
+    "Vote": ("incarnation",),
+    "VoteReply": ("candidate_incarnation",),
 }
 
 

@@ -19,7 +19,8 @@ KEPT = 2  # snapshots
 class HandDisk:
     """`hard`, `entries` and the snapshots are durable. A power cut loses the writes in `unsynced`."""
 
-    def __init__(self, hard: HardState, entries: Sequence[Entry]) -> None:
+    def __init__(self, hard: HardState, entries: Sequence[Entry], incarnation: int = 0) -> None:
+        self.incarnation = incarnation
         self.hard = hard
         self.entries = list(entries)
         self.base_index = self.base_term = 0
@@ -34,7 +35,7 @@ class HandDisk:
         self._receiving, self._received = None, b""
         if self.newest is not None and not self._holds(self.newest):
             self._stand_on(self.newest)
-        return Restored(self.hard, list(self.entries), self.base_index, self.base_term, self.newest)
+        return Restored(self.hard, list(self.entries), self.base_index, self.base_term, self.newest, self.incarnation)
 
     @property
     def newest(self) -> SnapshotMeta | None:

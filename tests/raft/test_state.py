@@ -81,7 +81,7 @@ def test_leader_restarts_as_follower() -> None:
 
 
 SECOND_VOTES = [  # vote before the restart, candidate after it -> granted
-    ("b", "b", True),  # the first reply may have been lost
+    ("b", "b", True),  # for a request without an incarnation, as from an earlier release
     ("b", "c", False),
     (None, "c", True),
 ]

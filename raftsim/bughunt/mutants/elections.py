@@ -75,7 +75,7 @@ def repeated_request_refused() -> None:
 
     Source: Raft Figure 2 (votedFor is null or candidateId); akka-raft#29; willemt/raft#116; PySyncObj; raftos
     """
-    edit(election, "_refusal", ("raft.vote == message.src or ", ""))
+    edit(election, "_refusal", ("is_repeat or ", ""))
 
 
 @mutant(

@@ -97,7 +97,7 @@ def force_without_a_word() -> None:
 
     Source: Raft dissertation sections 4.2.3 and 3.10 (only a transfer target may disrupt a leader)
     """
-    edit(election, "_request_votes", ("pre, force))", "pre, force or not pre))"))
+    edit(election, "_request_votes", ("pre, force, ", "pre, force or not pre, "))
 
 
 @with_reproducer(transfer_to_dead_server)

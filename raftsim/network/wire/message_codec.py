@@ -144,8 +144,8 @@ OUTCOME: Final = Field(OUTCOMES.from_plain, OUTCOMES.to_plain)
 
 MESSAGES: Final = Family[PeerMessage](
     "a message",
-    Form(1, messages.Vote, NUMBER, ID, ID, NUMBER, NUMBER, FLAG, FLAG),
-    Form(2, messages.VoteReply, NUMBER, ID, ID, FLAG, FLAG, TEXT, NUMBER),
+    Form(1, messages.Vote, NUMBER, ID, ID, NUMBER, NUMBER, FLAG, FLAG, OPTIONAL_NUMBER, later=(None,)),
+    Form(2, messages.VoteReply, NUMBER, ID, ID, FLAG, FLAG, TEXT, NUMBER, OPTIONAL_NUMBER, later=(None,)),
     Form(
         3,
         messages.Append,

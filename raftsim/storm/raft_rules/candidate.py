@@ -89,7 +89,7 @@ class Candidate:
             raise RuleBroken(rule.REQUEST_VOTES, problem)
         last_term, last_index = server.log_end()
         for request in requests:
-            expected = Vote(term, raft.id, request.dst, last_index, last_term, pre, force)
+            expected = Vote(term, raft.id, request.dst, last_index, last_term, pre, force, server.incarnation)
             if request != expected:
                 raise RuleBroken(rule.REQUEST_VOTES, f"requested {request} instead of {expected}")
 
@@ -111,12 +111,13 @@ class Candidate:
         granted = reply.granted and holds_vote(before.config, reply.src, reply.incarnation)
         # A grant from a server without a vote counts as a rejection, but its term is only the one that was requested.
         term = reply.term if granted == reply.granted else min(reply.term, before.term)
+        is_for_this_disk = reply.candidate_incarnation in (None, server.incarnation)
         if term > before.term and not (granted and reply.pre):
             server.require_newer_term(reply)
         elif reply.pre and before.role == PRE_CANDIDATE and (term == before.term + 1 or not granted):
             self._votes.setdefault(reply.src, granted)
             self._check_result(reply, now)
-        elif not reply.pre and before.role == CANDIDATE and term == before.term:
+        elif not reply.pre and before.role == CANDIDATE and term == before.term and is_for_this_disk:
             self._votes[reply.src] = granted or self._votes.get(reply.src, False)
             self._check_result(reply, now)
         else:

@@ -56,6 +56,7 @@ class Server:
         self.leader_contact = -inf
         self.leader_exited = False  # whether fast failover may start an election early
         self.incarnation = 0 if restored.hard.founder else restored.incarnation
+        self.vote_incarnation: int | None = None  # the disk that this process last voted for
         self._names = names
 
     def name(self, id: str | None) -> str:

@@ -24,6 +24,7 @@ def check_vote(server: Server, request: Vote, now: float) -> None:
     else:
         server.require_same_state(binding, request)
     if reply.granted and not request.pre:
+        server.vote_incarnation = request.incarnation
         server.require_new_timer(request, now)
     else:
         server.require_same_timer(request)
@@ -31,6 +32,9 @@ def check_vote(server: Server, request: Vote, now: float) -> None:
     if reply.term != term or reply.pre != request.pre:
         actual = f"a {'pre-vote' if reply.pre else 'vote'} reply for term {reply.term}"
         raise RuleBroken(rule.REPLY, f"answered {_describe(server, request)} with {actual}, while in term {raft.term}")
+    if reply.candidate_incarnation != request.incarnation:
+        actual = f"incarnation {reply.candidate_incarnation} instead of {request.incarnation}"
+        raise RuleBroken(rule.REPLY, f"answered {_describe(server, request)} with a reply for {actual}")
 
 
 def _binding_rule(server: Server, now: float) -> Rule | None:
@@ -57,6 +61,8 @@ def _check_decision(server: Server, request: Vote, *, granted: bool) -> None:
         objection = f"it was already in term {before.term}"
     elif is_same_term and before.vote not in (None, request.src):
         objection = f"it had voted for {server.name(before.vote)}"
+    elif is_same_term and before.vote is not None and server.vote_incarnation != request.incarnation:
+        objection = "its vote may have gone to another disk of that server"
     elif request.last_term < last_term or (request.last_term == last_term and request.last_index < last_index):
         objection = f"its own log ends at index {last_index} (term {last_term})"
     if granted and objection:

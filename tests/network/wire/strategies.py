@@ -98,8 +98,10 @@ probes = st.builds(Probe, ids, ids, numbers, numbers, st.floats(0, 1e9), texts, 
 known = st.builds(Known, infos, st.sampled_from(["", LEAVING, PRUNED]), numbers)
 
 messages_by_type: dict[type, st.SearchStrategy[PeerMessage]] = {
-    Vote: st.builds(Vote, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans()),
-    VoteReply: st.builds(VoteReply, numbers, ids, ids, st.booleans(), st.booleans(), texts, numbers),
+    Vote: st.builds(Vote, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans(), st.none() | numbers),
+    VoteReply: st.builds(
+        VoteReply, numbers, ids, ids, st.booleans(), st.booleans(), texts, numbers, st.none() | numbers
+    ),
     Append: st.builds(
         Append,
         numbers,

@@ -23,7 +23,7 @@ from raftsim.server.requests import Command, Relay
 from tests.network.wire import strategies
 from tests.network.wire.corruption import with_each_field_replaced
 
-VOTE = (1, 7, "n1", "n2", 10, 6, False, False)
+VOTE = (1, 7, "n1", "n2", 10, 6, False, False, 3)
 APPEND = (3, 7, "n1", "n2", 10, 6, ((7, 1, b"x"),), 9, 2, None, True)
 REPLY = (4, 7, "n2", "n1", True, 11, 0, 0, 2, 0, True, 30)
 CONFIG = (("n1",), (), ("n2",), (), False, (("n1", "127.0.0.1:4647", 7), ("n2", "127.0.0.1:4657")), ("n2",))
@@ -39,7 +39,7 @@ RESTORE_STEP = (5, "n1", "n2", 1, (9, b"x"))
 CHANGE = (5, "n1", "n2", 1, (5, (("voter", "n3", ""), ("learner", "n4", "127.0.0.1:4677"), ("remove", "n5", "")), ""))
 TRANSFER = (5, "n1", "n2", 1, (6, None, "127.0.0.1:4657"))
 RELAY_REPLY = (6, "n2", "n1", 1, (1, "ok", {"a": b"1"}, "", None, True))
-VOTE_REPLY = (2, 7, "n2", "n1", True, False, "reason", 5)
+VOTE_REPLY = (2, 7, "n2", "n1", True, False, "reason", 5, 3)
 PING = (11, "n1", "n2", (1, "n1", "n3", 7, 20, 1.5, "10.0.0.3:4647", True, "process", "10.0.0.9:4647"), ("n4",))
 MEMBER = (1, (1, "n3", "n3.global", "127.0.0.1:4667", 3, "dc1", "0.5.0", 10, "process"), "leaving", 4)
 MEMBER_INFO = (12, "n1", "n2", (MEMBER,))
@@ -50,7 +50,7 @@ REMOVE_BY_ADDRESS = (5, "n1", "n2", 1, (5, (("remove", "", "127.0.0.1:4667"),), 
 JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667", "process", 8, True))
 RENEW_LOCK = (5, "n1", "n2", 1, (11, "default", "a", "lock"))
 # The values of the trailing fields that earlier releases omit, by tag.
-DEFAULTS = {3: (None, False), 4: (False, None), 7: (b"",), 8: (None, None), 11: (None, ())}
+DEFAULTS = {1: (None,), 2: (None,), 3: (None, False), 4: (False, None), 7: (b"",), 8: (None, None), 11: (None, ())}
 PEER_MESSAGES = [
     VOTE,
     VOTE_REPLY,
@@ -197,7 +197,7 @@ def test_fields_omitted_by_older_servers_get_defaults() -> None:
     assert INFOS.from_plain(plain[:-2]).peer_protocol == OLDEST_PROTOCOL
     with pytest.raises(ProtocolViolation):
         INFOS.from_plain(plain[:-3])
-    for layout in (APPEND, REPLY, INSTALL, INSTALL_REPLY, PING):
+    for layout in (VOTE, VOTE_REPLY, APPEND, REPLY, INSTALL, INSTALL_REPLY, PING):
         defaults = DEFAULTS[layout[0]]
         oldest = layout[: -len(defaults)]
         assert decode(msgpack.packb(oldest)) == decode(msgpack.packb(oldest + defaults))
