@@ -232,12 +232,14 @@ class LiveSite:
         self._writes = {path: index for path, index in self._writes.items() if index <= last_index}
 
     def settle(self, timeout_s: float = _SETTLE_S) -> str:
-        poll_until(lambda: not self._find_problem(0), timeout_s, 0.2)
-        if problem := self._find_problem(0):
+        if problem := self._lasting_problem(0, timeout_s):
             return problem
         index = self._write()
-        poll_until(lambda: not self._find_problem(index), timeout_s, 0.2)
-        return self._find_problem(index) if index else "a write failed"
+        return self._lasting_problem(index, timeout_s) if index else "a write failed"
+
+    def _lasting_problem(self, index: int, timeout_s: float) -> str:
+        # Don't look again after a success. A wiped server only finds out that it has no vote when it receives the log.
+        return "" if poll_until(lambda: not self._find_problem(index), timeout_s, 0.2) else self._find_problem(index)
 
     def _find_problem(self, index: int) -> str:
         statuses = self.cluster.status()
