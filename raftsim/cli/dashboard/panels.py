@@ -36,7 +36,7 @@ KEY_HELP: Final = {
 _CURSOR_HELP: Final = {"Up/Down": "Select the target", "Esc": "Clear the selection"}
 _COLUMN_HELP: Final = {
     "TERM": "Increases with every election",
-    "COMMIT": "Last entry that a quorum has",
+    "COMMIT": "Last entry known to be committed",
     "LAG": "Entries behind the highest commit",
 }
 _TERM_HELP: Final = {
