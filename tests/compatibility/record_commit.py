@@ -16,7 +16,7 @@ from typing import Any
 from urllib.request import ProxyHandler, Request, build_opener
 
 from benchmarks.isolation import isolate
-from tests.compatibility import record_since_0_5
+from tests.compatibility import record_since_0_5, record_since_0_6
 from tests.compatibility.commit_runner import PORT_OPTIONS, SWAP_STATE, CommitRunner
 from tests.compatibility.stored import COMMIT_INPUTS, PLAN_OPTIONS, SERVERS, STORED_HTTP_PORT
 from tests.polling import wait_until
@@ -106,6 +106,8 @@ class Recorder:
             self._runner.save("runbook.json", self._runner.raftsim("plan", "plan.yaml", *PLAN_OPTIONS, "-runbook"))
         if self._runner.includes("061261702"):
             record_since_0_5.record(self._runner)
+        if self._runner.includes("230436134"):
+            record_since_0_6.record(self._runner)
 
     def _record_simulations(self) -> None:
         self._runner.save("plan.json", self._runner.raftsim("plan", "plan.yaml", *PLAN_OPTIONS))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shutil
 import tarfile
+from collections.abc import Iterator
 from contextlib import redirect_stdout
 from io import BytesIO, TextIOWrapper
 from pathlib import Path
@@ -23,6 +24,7 @@ STORED_HTTP_PORT = 14746  # the first of the stored clusters' ports, which end a
 SERVERS = {"n1": STORED_HTTP_PORT, "n2": STORED_HTTP_PORT + 10, "n3": STORED_HTTP_PORT + 20}  # with their HTTP ports
 ADDRESSES = {name: f"127.0.0.1:{port + 1}" for name, port in SERVERS.items()}  # for RPC
 PLAN_OPTIONS = ("-do=stop n1; start n1", "-seeds=1", "-json")
+ZONES_RESULTS = {"run.json": ("run", "-seed=1", "-json"), "sweep.json": ("sweep", "-seeds=1..2", "-j=1", "-json")}
 
 
 def raftsim(*words: object, code: int = 0) -> str:
@@ -47,6 +49,16 @@ def has_all_of(found: Any, stored: Any) -> bool:
     if isinstance(found, list) and isinstance(stored, list):
         return len(found) == len(stored) and all(map(has_all_of, found, stored))
     return bool(found == stored)
+
+
+def field_names(value: Any) -> Iterator[str]:
+    """Yield `Type.field` for each field of every recorded object in `value`."""
+    if isinstance(value, dict):
+        yield from (f"{value.get('type')}.{key}" for key in value)
+        value = list(value.values())
+    if isinstance(value, list):
+        for item in value:
+            yield from field_names(item)
 
 
 def log_of(data_dir: Path) -> list[dict[str, Any]]:

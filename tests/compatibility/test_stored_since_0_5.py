@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 from ruamel.yaml import YAML
@@ -42,6 +40,7 @@ from tests.compatibility.ledger import IN_LOG, IN_SNAPSHOT, Declined, Ledger
 from tests.compatibility.stored import (
     ADDRESSES,
     COMMIT_INPUTS,
+    field_names,
     has_all_of,
     log_of,
     raftsim,
@@ -188,16 +187,6 @@ MESSAGE_FIELDS = {
     "Join.removal",
     "ChangeMembership.rule",
 }
-
-
-def field_names(value: Any) -> Iterator[str]:
-    """Yield `Type.field` for each field of every recorded object in `value`."""
-    if isinstance(value, dict):
-        yield from (f"{value.get('type')}.{key}" for key in value)
-        value = list(value.values())
-    if isinstance(value, list):
-        for item in value:
-            yield from field_names(item)
 
 
 def test_messages_keep_the_fields_of_protocol_10(commit: Path) -> None:
