@@ -2,6 +2,10 @@
 
 The two checkouts alternate in 50 ms time slices, and each repeats its command until both have been measured for long
 enough. That way, background load on the machine slows both equally. Both run as pure Python, from .pyc files.
+
+Use this benchmark to catch regressions. Short commands spend most of their time on imports. The scenario has five
+servers and 3,000 writes, and its trace contains 90,000 events. The maintenance plan has nine servers and 30 steps, and
+it's checked with one seed. The demo sits idle for one minute without the web UI open.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 This measures the time to open a trace, the playback frame rate, the time until the live view shows that a leader was
 killed, and the download size and startup time of the static site. Other programs on the machine can slow all of these
-down, so the web UI's CPU time is also measured.
+down, so the web UI's CPU time is also measured. That's the total that the renderer processes have used since they
+started.
 """
 
 from __future__ import annotations

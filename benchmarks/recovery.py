@@ -4,6 +4,9 @@ For the restart, the benchmark uses the server's storage code to write the data 
 There are no snapshots, so the server has to read and apply every entry. The benchmark reports the time until the server
 responds, the time until it commits a write (which requires all earlier entries), and its resident memory. For the join,
 see install.py.
+
+In the join's table, memory is each process's resident set size, and the leader's peak is measured from just before the
+third server starts.
 """
 
 from __future__ import annotations

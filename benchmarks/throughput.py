@@ -2,6 +2,14 @@
 
 Each round starts a fresh cluster of each system and loads it at each client count. Only one system runs at a time, and
 clients write through the leader. Results are medians across the rounds. Only compare results from the same run.
+
+PySyncObj gets a minimal HTTP front end in the same process, which favors it. In "PySyncObj unsynced", the journal is a
+memory-mapped file that's never synced while the server is running, so writes aren't durable. In "PySyncObj msync", the
+journal is synced after every entry. Batching is disabled there, because a batched command has to wait for the next
+tick. Its results vary by a factor of up to five, and a round in which no write succeeds is omitted.
+
+raftsim's agents can't import the `speed` extra, except in the system "raftsim HTTP with speed extra". A server accepts
+100 connections per source address, so 256 HTTP clients are spread across three loopback addresses.
 """
 
 from __future__ import annotations

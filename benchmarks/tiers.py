@@ -4,6 +4,8 @@ Both tiers run three servers with default settings, the real storage format, and
 fixed rate. In the agent tier, they come from the real client, whose CPU time is included.
 
 With -reach, this instead reports the share of each package's functions that the agent tier's swarm calls.
+
+The agent tier's cost is spread over asyncio, TCP, and the agent, with no single hot spot.
 """
 
 from __future__ import annotations
