@@ -94,11 +94,14 @@ class Batch:
         return not self._clients
 
     def give_up(self, on_abandoned: Callable[[Ticket], None] = lambda _: None) -> None:
-        """Stop sending writes, and record the outcome of any in-flight write as unknown."""
+        """Stop sending writes, and record the outcome of any write that has no response yet as unknown."""
         for client in self._clients:
             if client.outstanding is not None:
-                on_abandoned(client.outstanding[1])
-                self._record(client.outstanding[0], Outcome(UNKNOWN, reason="timed out"))
+                write, ticket = client.outstanding
+                outcome = ticket.outcome  # It may have arrived since the last `pump`.
+                if outcome is None:
+                    on_abandoned(ticket)
+                self._record(write, outcome or Outcome(UNKNOWN, reason="timed out"))
             for write in client.queue:
                 self._add_result(write.path, write.value, NOT_SENT)
         self._clients = []

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.record_replay import run_traced
+from raftsim.scenario.steps.put_and_get import NOT_SENT, Batch, numbered_writes
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
+from raftsim.server.requests import OK, REFUSED, UNKNOWN, Outcome
 from raftsim.sim import world
 from raftsim.trace.file import TraceReader
 from tests.scenario.steps.test_background_faults import simulate
@@ -78,3 +81,15 @@ def test_invalid_step_is_rejected(step: str, message: str) -> None:
     with pytest.raises(BadScenario) as bad:
         parse(f"{HEAD}  - {step}\n", "lecture.yaml")
     assert message in bad.value.lines()[0]
+
+
+def test_giving_up_keeps_the_outcomes_that_arrived_after_the_last_poll() -> None:
+    tickets = [SimpleNamespace(outcome=None) for _ in range(3)]
+    unused = iter(tickets)
+    batch = Batch(numbered_writes(1, 4, keys=3), 3, lambda _: next(unused), {}, has_variables=False)
+    batch.pump()
+    tickets[0].outcome, tickets[1].outcome = Outcome(OK), Outcome(REFUSED, reason="no leader")
+    abandoned = []
+    batch.give_up(abandoned.append)
+    assert batch.counts() == {OK: 1, REFUSED: 1, UNKNOWN: 1, NOT_SENT: 1}
+    assert abandoned == [tickets[2]]
