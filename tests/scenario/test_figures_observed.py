@@ -1,6 +1,7 @@
 """The figures that a run reports agree with an outside observer. `outside/` has the observer and the comparison."""
 
 from copy import deepcopy
+from dataclasses import replace
 from functools import cache
 from zlib import crc32
 
@@ -12,7 +13,7 @@ from tests.scenario.outside.cases import CLIENTS, FOLLOWER, IDLE, LEADER, PUTS, 
 from tests.scenario.outside.comparison import Comparison, compare
 from tests.scenario.outside.connections import AGENT, LIVE, PROTOCOL
 from tests.scenario.outside.sequences import Sequence, Step, generate
-from tests.scenario.outside.trial import run_trial
+from tests.scenario.outside.trial import PUT_PREFIXES, run_trial
 
 pytestmark = pytest.mark.integration
 
@@ -84,6 +85,10 @@ def test_known_sequence(name, seed):
     assert compare(run_trial(KNOWN_SEQUENCES[name], PROTOCOL, seed)), "the figures are too imprecise"
 
 
+def test_backlog_that_commits_during_the_final_read():
+    assert compare(run_trial(Case("slow", LEADER), AGENT, 3914889647)), "the figures are too imprecise"
+
+
 @pytest.mark.live
 @pytest.mark.parametrize("case", rows(LIVE))
 def test_live(case):
@@ -142,6 +147,17 @@ def test_comparison_rejects_a_wrong_figure(load, corrupt, problem):
     figures = deepcopy(trial.report.plain()["figures"])
     corrupt(figures)
     assert any(found.startswith(problem) for found in Comparison(trial, figures).disagreements())
+
+
+@pytest.mark.parametrize(("missing", "is_wrong"), [(0, False), (5, False), (6, True)])
+def test_final_read_may_miss_only_the_puts_that_it_overlaps(missing, is_wrong):
+    trial = isolation(PUTS)
+    acknowledged = trial.report.writes["ok"]
+    stored = [path for path in trial.log.stored if path.startswith(PUT_PREFIXES)][: acknowledged - missing]
+    trial = replace(trial, acknowledged_puts=acknowledged - 5, log=trial.log._replace(stored=stored))
+    for reported in (acknowledged - 5, acknowledged):  # before and after the read
+        figures = trial.report.plain()["figures"] | {"acknowledged_writes": reported}
+        assert bool(Comparison(trial, figures).disagreements()) == is_wrong
 
 
 def test_a_vague_figure_is_inconclusive():

@@ -324,11 +324,14 @@ class Comparison:
             yield f"wrong count: {dict(counts)}, but the run was told to send {sent} writes"
         if self._log.stored is not None and trial.case.load != CLIENTS:
             stored = sum(path.startswith(PUT_PREFIXES) for path in self._log.stored)
-            # The read can miss a put that was still in flight when the observer finished.
-            late = counts["ok"] - trial.figures.acknowledged_writes
-            for acknowledged in {counts["ok"], self._figures["acknowledged_writes"]}:
-                if not acknowledged - late <= stored <= acknowledged + counts["unknown"]:
-                    yield f"wrong count: {acknowledged} acknowledged, {counts['unknown']} unknown, and {stored} stored"
+            # The read must include the puts that were acknowledged before it. It may or may not include the others.
+            early, acknowledged = trial.acknowledged_puts, self._figures["acknowledged_writes"]
+            late = counts["ok"] - early
+            if not (early <= stored <= counts["ok"] + counts["unknown"] and early <= acknowledged <= stored + late):
+                yield (
+                    f"wrong count: {acknowledged} reported and {stored} stored, with {early} acknowledged before the "
+                    f"read, {late} acknowledged later, and {counts['unknown']} unknown"
+                )
 
     def _client_counts(self):
         """The clients reuse their variables, but their writes leave gaps between the observer's log indexes."""

@@ -45,6 +45,7 @@ class Trial:
     quiet_s: list[tuple[float, float]] = field(default_factory=list)  # when a sequence kept the observer from writing
     puts: list[float] = field(default_factory=list)  # when the run was told to send each write
     end_s: float = 0.0
+    acknowledged_puts: int = 0  # by `end_s`. The run continues while the observer reads them back.
     log: object = None
     report: object = None
     figures: object = None  # from `Cluster`
@@ -95,6 +96,7 @@ class _Script:
                 cluster.stop({"client": "app"})
                 cluster.run("50ms")
             trial.end_s = cluster.now
+            trial.acknowledged_puts = sum(batch.counts()["ok"] for batch in self._context.batches)
             trial.figures = cluster.figures()
             trial.log = observer.finish()
 
