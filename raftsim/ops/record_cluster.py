@@ -9,7 +9,7 @@ from urllib.parse import parse_qs, urlsplit
 from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import Isolate
-from raftsim.faults.kinds.processes import Crash, Stop, Wipe
+from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.faults.table import Repair
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster_spec import Plan
@@ -30,6 +30,7 @@ _ENDS_LEADERSHIP: Final = (
     action_log.READDRESS,
     history.ROLE,
 )
+_SETTLING_TIMEOUTS: Final = 3  # election timeouts, after which a deposed or isolated leader has stepped down
 _VERBS: Final = {
     **{name: name for name in STEP_FAULTS},
     action_log.START: "restart",
@@ -50,7 +51,9 @@ class ScenarioFromLog(RecordedSteps):
         self._known = {node.name for node in plan.nodes[: plan.spec.nodes]}
         self._started: set[str] = set()
         self._up: set[str] = set()
+        self._paused: set[str] = set()
         self._isolated: set[str] = set()
+        self._may_not_vote: set[str] = set()  # the servers that lost their disk or their address
         self._link_steps: list[Step] = []  # the link faults in effect, except for isolations
         self._clogs: list[tuple[float, Step]] = []  # when each clog since the last heal started, and its step's value
         self._repairs: list[Step] = []  # the steps that clear the other faults in effect
@@ -58,18 +61,35 @@ class ScenarioFromLog(RecordedSteps):
         self.requires_effects = True
         elections = 0  # counts only successful elections
         for event in events:
+            if self.is_full:  # The final checks must not depend on actions that the scenario omits.
+                break
             self.add(self._steps_for(event), event.time, self._leader, elections)
             if event.what == history.ROLE and event.detail == LEADER:
                 self._leader, elections = event.node, elections + 1
             elif event.node == self._leader and event.what in _ENDS_LEADERSHIP:
                 self._leader = None
-        self._add_final_steps(events)
+        self._add_final_steps(events, _SETTLING_TIMEOUTS * plan.spec.election_timeout_max_s)
 
     def expectations(self) -> list[Step]:
-        """Return the expectations that held at the end of the recording."""
-        if self._has_faults:  # They may keep any check from finishing.
+        """Return the expectations that hold once the cluster has settled after the last action."""
+        has_quorum = self._has_quorum()
+        if has_quorum is None:
             return []
-        return [{"acked": "present"}] if self._leader else [{"leader": "none"}]
+        return [{"acked": "present"}] if has_quorum else [{"leader": "none"}]
+
+    def _has_quorum(self) -> bool | None:
+        """Return whether the recorded actions leave enough voters for a leader, or None if that's uncertain.
+
+        The last logged role doesn't show this. The recording may end during an election, or before a leader steps down.
+        """
+        if self._has_faults:  # They may keep any check from finishing.
+            return None
+        voters = {self._names.get(id, id) for id in self._membership.voters} if self._membership else self._known
+        running = (voters & self._up) - self._paused
+        if 2 * len(running - self._isolated - self._may_have_exited - self._may_not_vote) > len(voters):
+            return True
+        connected = running - self._isolated if len(voters) > 1 else running  # A sole voter needs no links.
+        return None if 2 * len(connected) > len(voters) else False
 
     @property
     def _has_faults(self) -> bool:
@@ -79,6 +99,7 @@ class ScenarioFromLog(RecordedSteps):
     def _steps_for(self, event: HistoryEvent) -> Iterator[Step]:
         """Yield the steps that reproduce an event. Most events don't need any."""
         name, was_up = event.node, event.node in self._up
+        self._track_availability(event)
         if event.what in (action_log.START, action_log.RESTART) and was_up and name in self._may_have_exited:
             self._may_have_exited.discard(name)
             was_up = False
@@ -115,6 +136,14 @@ class ScenarioFromLog(RecordedSteps):
             if event.what == Isolate.name:
                 self._isolated.add(name)
             yield {_VERBS[event.what]: name}
+
+    def _track_availability(self, event: HistoryEvent) -> None:
+        if event.what == Pause.name:
+            self._paused.add(event.node)
+        elif event.what in (action_log.RESUME, action_log.START, action_log.RESTART, action_log.READDRESS):
+            self._paused.discard(event.node)
+        if event.what in (Wipe.name, action_log.READDRESS):
+            self._may_not_vote.add(event.node)
 
     def _fault(self, logged: Mapping[str, Any], server: str, time: float) -> Iterator[Step]:
         """Yield a logged step, without the servers that never joined, and remember how to clear its fault."""
@@ -176,16 +205,19 @@ class ScenarioFromLog(RecordedSteps):
             yield {"change": {name: "voter" if voter else "non-voter"}} if name in self._known else step
             self._known.add(name)
 
-    def _add_final_steps(self, events: Sequence[HistoryEvent]) -> None:
-        if self.action_count:
-            self.pass_time(events[-1].time)
-        if self._has_faults:
+    def _add_final_steps(self, events: Sequence[HistoryEvent], settling_s: float) -> None:
+        if self._last_s is not None:
+            self.pass_time(max(events[-1].time, self._last_s + settling_s))
+        has_quorum = self._has_quorum()
+        if has_quorum is None:
             self.steps.append(FINAL_WAIT)
-        if self._leader is None or self._has_faults:
+            return
+        if not has_quorum:
+            self.steps.append({"until": {"leader": "none"}})
             return
         self.steps += [ONE_LEADER, {"put": 5}]
         members = {self._names.get(id) for id in self._membership.all} if self._membership else set()
-        if members <= self._up - self._may_have_exited - self._isolated:
+        if members <= self._up - self._may_have_exited - self._isolated - self._paused:
             self.steps.append({"until": {"converged": True}})
 
 

@@ -9,10 +9,13 @@ from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
-from raftsim.local_cluster.history import HistoryEvent, read_history
+from raftsim.local_cluster.history import HistoryEvent
 from raftsim.ops.record_cluster import ScenarioFromLog
 from raftsim.scenario.interactive.recorded_steps import MAX_ACTIONS
-from raftsim.scenario.language.load import load
+from raftsim.scenario.language.load import load, parse
+from raftsim.scenario.language.yaml_output import Step, write
+from raftsim.scenario.runner import run_simulated
+from raftsim.scenario.steps.run_report import PASS
 from tests.polling import wait_until
 
 PLAN = Plan(ClusterSpec(), tuple(NodePlan(f"n{i}", f"id{i}", 4000 + i, 5000 + i, "") for i in (1, 2, 3, 4)))
@@ -27,7 +30,7 @@ def recorded_steps(*events: HistoryEvent) -> list[str]:
     """Return the recorded steps in short form, without the fixed opening and closing steps."""
     recorded = ScenarioFromLog(PLAN, [*STARTUP, *events])
     steps = [" ".join(f"{verb} {value}" for verb, value in step.items()) for step in recorded.steps[2:]]
-    return steps[: steps.index("put 5") - 1] if "put 5" in steps else steps
+    return steps[: steps.index("put 5") - 2]
 
 
 def test_recorded_steps_keep_names_and_leaders() -> None:
@@ -111,6 +114,34 @@ def test_unsupported_changes_are_listed_and_the_length_is_limited() -> None:
     assert ScenarioFromLog(PLAN, [*STARTUP, *endless]).action_count == MAX_ACTIONS
 
 
+DURABLE, NO_LEADER = [{"acked": "present"}], [{"leader": "none"}]
+
+
+@pytest.mark.parametrize(
+    ("actions", "expected"),
+    [
+        pytest.param("crash n1", DURABLE, id="election after a crash"),
+        pytest.param("isolate n1", DURABLE, id="election after an isolation"),
+        pytest.param("pause n1, resume n1", DURABLE, id="election after a pause"),
+        pytest.param("crash n1, crash n2, restart n2", DURABLE, id="quorum just restored"),
+        pytest.param("pause n2", DURABLE, id="paused follower"),
+        pytest.param("pause n2, pause n3, restart n2", DURABLE, id="restart ends a pause"),
+        pytest.param("crash n2, crash n3", NO_LEADER, id="leader about to step down"),
+        pytest.param("isolate n1, pause n2", NO_LEADER, id="isolated leader about to step down"),
+        pytest.param("crash n1, wipe n2, restart n2", [], id="quorum needs a wiped server"),
+        pytest.param("pause n2, resume n2, " * (MAX_ACTIONS // 2) + "crash n1, crash n2", DURABLE, id="truncated"),
+    ],
+)
+def test_recording_that_ends_before_the_cluster_settles_replays(actions: str, expected: list[Step]) -> None:
+    events = [HistoryEvent(2.0 + 0.3 * i, *action.split()) for i, action in enumerate(actions.split(", "))]
+    recorded = ScenarioFromLog(PLAN, [*STARTUP, *events])
+    assert recorded.expectations() == expected
+    text = write({"name": "recorded", "steps": recorded.steps, **({"expect": expected} if expected else {})}, ())
+    for seed in range(3):
+        report = run_simulated(parse(text, "recorded.yaml"), seed, lambda _: None)
+        assert report.verdict == PASS, report.reason
+
+
 def test_action_log_is_bounded_and_tolerates_torn_writes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(action_log, "MAX_BYTES", 100)
     for second in range(10):
@@ -119,11 +150,6 @@ def test_action_log_is_bounded_and_tolerates_torn_writes(tmp_path: Path, monkeyp
     assert 1 < len(found) < 5
     (tmp_path / "doings.jsonl").write_text('{"time": 1, "what": "kill", "node": "n1"}\n{"time": 2, "wh')
     assert action_log.read(tmp_path) == [action_log.Action(1, Crash.name, "n1")]
-
-
-def _ends_with_a_leader(cluster: LocalCluster) -> bool:
-    events = read_history(cluster.directory, cluster.plan)
-    return ScenarioFromLog(cluster.plan, events).expectations() == [{"acked": "present"}]
 
 
 @pytest.mark.integration
@@ -149,9 +175,6 @@ def test_record_a_live_cluster(
         cluster.isolate(second.name)
         wait_until(lambda: leader_of(cluster.status()) is None)
         assert len(cluster.heal()) == 2
-        assert cluster.await_leader(60)
-        # A separate thread writes each server's log, so the election may not be in it yet.
-        wait_until(lambda: _ends_with_a_leader(cluster))
         assert main(["record", "-o=outage.yaml"]) == 0
         assert main(["record", "-o=outage.yaml"]) == 2
     finally:

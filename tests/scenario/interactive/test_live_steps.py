@@ -11,7 +11,6 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.state_dir import cluster_dir
 from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
 from tests.cli.terminal import run
-from tests.polling import wait_until
 
 
 def test_server_that_another_command_healed_is_not_isolated_again(tmp_path):
@@ -47,9 +46,6 @@ def test_record_captures_link_disk_and_clock_faults(tmp_path, monkeypatch):
                 {"heal": "all"},
             ):
                 steps.do(step).result()
-            # During an election, the recording would expect no leader, and a replay may have one.
-            address = f"http://{cluster.plan.nodes[0].http_address}"
-            wait_until(lambda: run("var", "put", "-force", "healed", "a=b", NOMAD_ADDR=address).code == 0)
         assert run("record", f"-o={path}").code == 0
     finally:
         cluster.destroy()
