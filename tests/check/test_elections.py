@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from raftsim.raft.config import Change, of, simple
-from raftsim.raft.log import NOOP, Entry, HardState, Restored, bootstrapped
+from raftsim.raft.log import CONFIG, NOOP, Entry, HardState, Restored, bootstrapped
 from raftsim.raft.messages import TimeoutNow, Vote, VoteReply
 from raftsim.raft.roles import FOLLOWER, LEADER, LEARNER, PRE_CANDIDATE, REMOVE
 from raftsim.server.requests import REFUSED, TIMED_OUT, TRANSFERRING, Outcome, TransferLeadership
@@ -25,6 +27,20 @@ def two_leaders_in_a_term(story: Story) -> None:
     story.start("n4", Restored(HardState(), [*bootstrapped(TRIO).entries, config(0, "n4")]))
     story.stand("n4", 1)
     story.role("n4", LEADER, 1)
+
+
+@breaks("election safety")
+def two_disks_lead_in_a_term(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.tell("n1", CRASH, story.seqs["n1"])
+    story.tell("n1", WIPE, None)
+    # another disk, whose log gives it the vote
+    servers = tuple(replace(server, incarnation=7) if server.id == "n1" else server for server in TRIO.servers)
+    promotion = Entry(0, CONFIG, replace(TRIO, servers=servers))
+    story.start("n1", Restored(HardState(), [*bootstrapped(TRIO).entries, promotion], incarnation=7))
+    story.campaign("n1", 1, "n2")
+    story.send(VoteReply(1, "n2", "n1", granted=True))
+    story.role("n1", LEADER, 1)
 
 
 @keeps

@@ -208,7 +208,7 @@ class Whole:
         self.committed: Log = []
         self.committed_in: list[int] = []  # the term of the leader that committed it
         self.applied: defaultdict[int, list[Any]] = defaultdict(list)  # by index, of all servers
-        self.leaders: defaultdict[int, set[str]] = defaultdict(set)
+        self.leaders: defaultdict[int, set[tuple[str, int]]] = defaultdict(set)  # names and incarnations
         self.elected: list[tuple[int, Log, int]] = []  # term, log, and the commit index by then
         self.grants: list[Any] = []  # replies that grant a vote
         self.replies: list[Any] = []  # delivered ones that acknowledge entries or a snapshot
@@ -312,7 +312,7 @@ class Whole:
         if role.role in ("pre-candidate", "candidate") and not self._may_stand(name, server):
             self.at_once.add("voters only")
         if role.role == LEADER:
-            self.leaders[role.term].add(name)
+            self.leaders[role.term].add((name, server.incarnation))
             self.elected.append((role.term, [*server.log], len(self.committed)))
             if not self._is_elected(server, role.term, role.leader):
                 self.at_once.add("voters only")
