@@ -7,7 +7,7 @@ import pytest
 from raftsim.bughunt.explore.action_text import describe_action
 from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import World
-from raftsim.bughunt.explore.server_transitions import ServerSummary
+from raftsim.bughunt.explore.server_transitions import TIMEOUT, ServerSummary
 from raftsim.bughunt.explore.state_search import Explorer, Result
 from tests.bughunt.explore.injected_bugs import BUGS, Inject
 
@@ -62,6 +62,16 @@ def test_reductions_preserve_the_reachable_states(bounds: dict[str, Any]) -> Non
     assert less.seen == more.seen
     assert less.complete
     assert more.complete
+
+
+@pytest.mark.parametrize("duplicate", [False, True])
+def test_restart_after_a_vote_is_a_new_state_only_if_requests_repeat(duplicate: bool) -> None:
+    table = Explorer(Bounds(nodes=2, crashes=1, duplicate=duplicate)).worlds.table
+    candidate, voter = table.initial()
+    (request,) = table.act(candidate, TIMEOUT)[0].sent
+    voted = table.deliver(voter, request)[0].state
+    (restart,) = table.crash(voted)
+    assert (restart.state != voted) == duplicate
 
 
 @pytest.mark.parametrize(("inject", "bounds", "invariant"), BUGS)
