@@ -10,7 +10,8 @@ from raftsim.bughunt.mutants.reproducer_functions.change_faults import (
 )
 from raftsim.bughunt.mutants.reproducer_functions.durability import sync_fails, torn_write
 from raftsim.bughunt.mutants.reproducer_functions.recovery import stale_data_returns
-from raftsim.raft import membership
+from raftsim.bughunt.mutants.reproducer_functions.swapped_disks import both_disks_campaign
+from raftsim.raft import election, membership
 from raftsim.raft.config import Config
 from raftsim.raft.state import BootstrapState
 from raftsim.server import cluster_id, membership_planner
@@ -106,6 +107,40 @@ def wiped_server_counts() -> None:
     If a vote from before the wipe is still on its way to a candidate, the same server counts toward two majorities.
     """
     replace(membership, "_mark_lost_disk", lambda *_: None)
+
+
+@with_reproducer(both_disks_campaign)
+@mutant(
+    "B44",
+    "a vote is repeated for another disk of the candidate",
+    needs=("membership", "wipe", "stale data"),
+    failed_check="election safety",
+)
+def vote_repeated_for_other_disk() -> None:
+    """A voter remembers only the ID of the candidate that it voted for.
+
+    If a server's old disk returns, it can win the same term as its replacement.
+
+    Source: Raft section 5.2 (the proof assumes that a candidate never forgets its term); raftsim before 0.6.0
+    """
+    edit(election, "_refusal", (" and raft.vote_incarnation == message.incarnation", ""))
+
+
+@with_reproducer(both_disks_campaign)
+@mutant(
+    "B44",
+    "a candidate counts votes for another of its disks",
+    needs=("membership", "wipe", "stale data", "duplicate", "hold"),
+    failed_check="election safety",
+)
+def other_disks_votes_counted() -> None:
+    """A candidate counts every vote that's addressed to its ID.
+
+    If a server's old disk returns, it can win with delayed votes that were granted to its replacement.
+
+    Source: Raft section 5.2 (the proof assumes that a candidate never forgets its term); raftsim before 0.6.0
+    """
+    edit(election, "on_vote_reply", (" and _is_for_this_disk(raft, message)", ""))
 
 
 @with_reproducer(disk_lost)
