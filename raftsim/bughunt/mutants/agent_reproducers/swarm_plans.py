@@ -18,13 +18,18 @@ def _run(seed: int, storm_s: float, *steps: tuple[float, str, dict[str, Any]], *
 
 
 def server_added_after_address_reuse(seed: int) -> None:
-    """The new server spends a while in the first configuration, because so many writes follow it."""
+    """The new server spends a while in the first configuration, because so many writes follow it.
+
+    The others joined through the first server, so no stranger may take that address until they've restarted. The
+    removal can take 3 s, and the stranger must be there before the new server starts.
+    """
     _run(
         seed,
-        9,
+        20,
         (2, "load_data", {"count": 5, "size": 60_000}),
-        (4, "remove", {"server": "follower", "how": "dead", "times": 1}),
-        (6, "grow", {"count": 1}),
+        (6, "remove", {"server": "follower", "how": "dead", "times": 1}),
+        (11, "crash", {"servers": "all", "for_s": 0.1, "trigger": "now"}),
+        (13, "grow", {"count": 1}),
         bootstrap="by_hand",
         strangers="bootstrapping",
         kb_per_s=500,
