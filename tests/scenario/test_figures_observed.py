@@ -160,6 +160,18 @@ def test_final_read_may_miss_only_the_puts_that_it_overlaps(missing, is_wrong):
         assert bool(Comparison(trial, figures).disagreements()) == is_wrong
 
 
+@pytest.mark.parametrize(("uncounted", "is_wrong"), [(1, False), (2, True)])
+def test_figure_may_omit_only_the_client_writes_that_finish_later(uncounted, is_wrong):
+    trial = isolation(CLIENTS)
+    history = deepcopy(trial.report.histories["app"])
+    last = max((operation for operation in history if operation.returned), key=lambda operation: operation.returned)
+    last.returned = trial.end_s + 0.01
+    trial = replace(trial, report=replace(trial.report, histories={"app": history}))
+    figures = trial.figures.plain()
+    figures["acknowledged_writes"] -= uncounted
+    assert bool(Comparison(trial, figures).disagreements()) == is_wrong
+
+
 def test_a_vague_figure_is_inconclusive():
     trial = isolation(PUTS)
     assert not Comparison(trial, trial.report.plain()["figures"] | {"precision_s": 0.2}).is_conclusive()

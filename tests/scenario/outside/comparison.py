@@ -344,15 +344,17 @@ class Comparison:
         fewest = most - (len(log.attempts) - len(log.writes)) - _ENTRIES_PER_TERM * terms
         if self._is_sequence:
             fewest -= _ENTRIES_PER_CHANGE * sum(act.name in {"change", "remove"} for act in self._trial.acts)
-        # Each client's last write may come after the observer's.
-        if not (
-            fewest <= operations and operations - self._unknown_operations() <= acknowledged <= most + CLIENT_COUNT
-        ):
+        # Each client's last write may come after the observer's, and after `Cluster.figures`.
+        early = self._operations_finished_by(self._trial.end_s)
+        if not (fewest <= operations and early <= acknowledged <= most + CLIENT_COUNT):
             yield f"wrong count: {acknowledged} of {operations} operations acknowledged, {fewest} to {most} in the log"
+        if (final := self._trial.report.figures.acknowledged_writes) < (finished := self._operations_finished_by(inf)):
+            yield f"wrong count: {final} operations acknowledged at the end of the run, but {finished} finished"
 
-    def _unknown_operations(self):
+    def _operations_finished_by(self, time_s):
         histories = self._trial.report.histories.values()
-        return sum(operation.returned is None for history in histories for operation in history)
+        returns_s = [operation.returned for history in histories for operation in history]
+        return sum(returned_s is not None and returned_s <= time_s for returned_s in returns_s)
 
 
 def compare(trial):
