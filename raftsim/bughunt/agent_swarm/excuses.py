@@ -14,11 +14,16 @@ UNKNOWN_ADDRESSES: Final = "excused: the majority lacked new addresses"
 NEW_SETTINGS: Final = "excused: restarted for new join settings"
 ADDED_BACK: Final = "excused: added a removed server back"
 PROMOTED_AGAIN: Final = "excused: promoted a server again"
+# The plan caused the error that the agent reported.
 DISK_EXIT: Final = "excused: exited for a faulty or outdated disk"
+# The server reached the limit of `start_join` or `retry_max`, and restarts without that limit.
 GAVE_UP: Final = "excused: an empty server gave up joining"
+# The server could form a second cluster, so the operator first removes its bootstrap settings.
 SOLE_FOUNDER: Final = "excused: a wiped server had no join list"
 SLOW_SHUTDOWN: Final = "excused: a shutdown timed out under faults or slow disks"
+# A restart with a join list adds the server back.
 RETURN_AFTER_RESTART: Final = "excused: a removed server returned after a restart"
+# During its removal, no member connected it to the leader, or its disk had been stalled for about `dead_after`.
 RETURN_AFTER_SILENCE: Final = "excused: a removed server returned after being unreachable"
 UNKNOWN_RELEASE: Final = "excused: a member's release was unknown during a removal"
 CHECK_OFF: Final = "a check was switched off"  # by any of the EXCUSES

@@ -107,10 +107,12 @@ def test_invalid_users_are_rejected(changes, message):
 
 
 def test_the_manual_lists_every_check():
-    page = (Path(__file__).parents[4] / "docs/reference/trace-events.md").read_text("utf-8")
+    docs = Path(__file__).parents[4] / "docs"
+    page = (docs / "reference/trace-events.md").read_text("utf-8")
     section = page.partition("### Checks of what users observe")[2].partition("\n#")[0]
+    promises = "".join(re.findall(r"(?m)^\|.*", (docs / "explanation/guarantees.md").read_text("utf-8")))
     checks = [value for name, value in vars(results).items() if name.isupper() and isinstance(value, str)]
-    assert re.findall(r"(?m)^- `(.+?)`:", section) == checks
+    assert re.findall(r"(?m)^- `(.+?)`:", section) == [check for check in checks if f"`{check}`" not in promises]
 
 
 def test_inherited_delete_is_not_attributed_to_a_request_from_after_the_recovery():
