@@ -1,4 +1,4 @@
-"""Check the manual's tables of runbook commands, operator shorthand, and example plans."""
+"""Check the manual's tables of runbook steps, operator shorthand, and example plans."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from raftsim.cli.main import main
 from raftsim.products.registry import PRODUCTS
 from raftsim.scenario.language.operator_shorthand import STEPS
 from tests.docs.pages import DOCS
-from tests.docs.tables import REFERENCE, table, tables
+from tests.docs.tables import REFERENCE, marked, table, tables
 
 GUIDE = DOCS / "how-to" / "check-a-maintenance-plan.md"
 PAGE = REFERENCE / "maintenance-plans.md"
@@ -28,20 +28,19 @@ steps:
 """
 
 
-def test_commands_match_the_runbook() -> None:
-    (commands,) = tables(PAGE, "Commands for each product")
-    products = {product.title: product.commands for product in PRODUCTS.values() if not product.fork_of}
-    assert products.keys() == set(commands.heading[1:])
-    shown = {
-        row[0].strip("`").replace(" d", "", 1): dict(zip(commands.heading[1:], row[1:], strict=True))
-        for row in commands.rows
+def test_steps_have_commands_for_the_listed_products() -> None:
+    (shown,) = tables(PAGE, "Commands for each product")
+    listed = {
+        (f"{step} removed" if "has left" in steps else step, title)
+        for steps, titles in shown.rows
+        for step in marked(steps)
+        for title in titles.split(", ")
     }
-    steps = {step for known in products.values() for step in known}
-    assert shown == {
-        step: {
-            title: ", then ".join(known.get(step, ())).format(name="d", id="ID") for title, known in products.items()
-        }
-        for step in steps
+    assert listed == {
+        (step.removesuffix(" voter"), product.title)
+        for product in PRODUCTS.values()
+        for step, commands in product.commands.items()
+        if commands and not product.fork_of
     }
 
 
