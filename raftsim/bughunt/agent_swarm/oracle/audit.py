@@ -13,6 +13,7 @@ from raftsim.bughunt.agent_swarm.oracle.replay import Key, describe, lock_of, wi
 from raftsim.bughunt.agent_swarm.oracle.truth import Call, Truth
 from raftsim.bughunt.agent_swarm.oracle.writes import (
     CONFLICT,
+    FORBIDDEN_ID,
     LOCK_TIMES,
     LOCK_TTL_S,
     PREFIX,
@@ -90,6 +91,9 @@ class Audit:
             if write is None or _was_rejected(write, version):
                 self._check_expiry(version, lock_of(old))
                 return
+        elif new.get("Items", {}).get("id") == FORBIDDEN_ID:  # This precedes the response, which may also be lost.
+            self._fail(results.ACCESS, version, f"{change} for a request without a valid token")
+            return
         else:
             write = self._by_id.get(new.get("Items", {}).get("id"))
         if write is None or write.key != key:

@@ -11,6 +11,7 @@ from raftsim.bughunt.agent_swarm.oracle.results import ACCESS
 from raftsim.bughunt.agent_swarm.oracle.truth import Call
 from raftsim.bughunt.agent_swarm.oracle.user import User
 from raftsim.bughunt.agent_swarm.oracle.variable_users import KEYS, variable_url
+from raftsim.bughunt.agent_swarm.oracle.writes import FORBIDDEN_ID
 from raftsim.client.errors import Refused
 
 _CONFIGURATION: Final = "/v1/operator/raft/configuration"
@@ -113,7 +114,7 @@ class Guest(User):
                 _, self._limited_secret = await self._create_token(Type="client", Policies=["guest"])
         token = self.rng.choice(["", _UNKNOWN_SECRET, self._limited_secret, self._limited_secret])
         method, path = self.rng.choice(_FORBIDDEN)
-        body = json.dumps({"Items": {"id": "forbidden"}}).encode() if method == "PUT" else None
+        body = json.dumps({"Items": {"id": FORBIDDEN_ID}}).encode() if method == "PUT" else None
         reply = await self.send(method, path, body=body, token=token)
         self.succeed(reply.call)
 

@@ -14,6 +14,7 @@ from raftsim.server.requests import UNKNOWN
 from raftsim.server.storage.archive_meta import Meta
 
 PREFIX: Final = "users/"  # Only the oracle's users may write under this path.
+FORBIDDEN_ID: Final = "forbidden"  # the `id` item of every write whose token doesn't allow it
 CONFLICT: Final = "conflict"
 LOCK_TTL_S: Final = 10
 LOCK_TIMES: Final = {"TTL": f"{LOCK_TTL_S}s", "LockDelay": "1s"}

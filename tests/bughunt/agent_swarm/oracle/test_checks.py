@@ -9,7 +9,8 @@ import pytest
 from raftsim.bughunt.agent_swarm.oracle import results
 from raftsim.bughunt.agent_swarm.oracle.lock_user import LOCK
 from raftsim.bughunt.agent_swarm.oracle.variable_checks import Listing
-from raftsim.bughunt.agent_swarm.oracle.writes import Write
+from raftsim.bughunt.agent_swarm.oracle.variable_users import variable_url
+from raftsim.bughunt.agent_swarm.oracle.writes import FORBIDDEN_ID, Write
 from raftsim.client.client import Client
 from raftsim.client.errors import Refused
 from raftsim.client.server_choice import Connections
@@ -262,6 +263,13 @@ def test_a_request_that_is_served_without_a_token(inject):
         inject(authorization, "_check_token", lambda *_: in_one_slice(None))
         cluster.request("GET", CONFIGURATION, token="")
         cluster.assert_violates(results.ACCESS, "without a valid token")
+
+
+def test_a_write_that_is_applied_without_a_token(inject):
+    with running(acl=True) as cluster:
+        inject(authorization, "_check_token", lambda *_: in_one_slice(None))
+        cluster.request("PUT", variable_url(KEY), body=json.dumps({"Items": {"id": FORBIDDEN_ID}}).encode(), token="")
+        cluster.assert_violates(results.ACCESS, f"changed {KEY}")
 
 
 def test_a_server_without_a_leader_may_accept_an_uncommitted_token(inject):
