@@ -15,7 +15,7 @@ from tests.compatibility.manuals.exit_codes import recorded
 from tests.compatibility.manuals.pages import Page, released_pages
 from tests.compatibility.manuals.public_results import problems_of
 from tests.compatibility.manuals.transcript import Result, run_page
-from tests.compatibility.releases import RELEASE_COMMITS, REPOSITORY, NoHistory, source_of
+from tests.compatibility.releases import MANUAL_COMMITS, REPOSITORY, NoHistory, source_of
 from tests.docs.play import WARNINGS_AS_ERRORS, Installation
 
 pytestmark = pytest.mark.upgrade
@@ -55,7 +55,7 @@ def installation_for(page: Page, directory: Path) -> Installation:
     release = source_of(page.commit, directory, paths=("scenarios",))
     hidden = directory / "hidden"
     hidden.mkdir()
-    for later in RELEASE_COMMITS[RELEASE_COMMITS.index(page.commit) + 1 :]:
+    for later in MANUAL_COMMITS[MANUAL_COMMITS.index(page.commit) + 1 :]:
         for package in NEW_DEPENDENCIES.get(later, ()):
             (hidden / f"{package}.py").write_text(f"raise ModuleNotFoundError({package!r}, name={package!r})\n")
     variables = WARNINGS_AS_ERRORS | {"PYTHONPATH": f"{REPOSITORY}{os.pathsep}{hidden}"}
@@ -114,7 +114,7 @@ def test_listed_pages_and_replacements_are_in_use(pages):
 def test_a_warning_fails_every_kind_of_program(tmp_path):
     files = "```python file=test_warns.py\nimport warnings\nwarnings.warn('old', DeprecationWarning)\n```\n"
     commands = "```console\n$ python test_warns.py\n$ pytest\n$ raftsim run test_warns.py\n```\n"
-    page = Page(RELEASE_COMMITS[-1], "example.md", files + commands)
+    page = Page(MANUAL_COMMITS[-1], "example.md", files + commands)
     for result in run_page(page, tmp_path, installation_for(page, tmp_path / "release")):
         assert result.exit_codes != (0,)
         assert "DeprecationWarning: old" in result.output

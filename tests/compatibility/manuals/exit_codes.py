@@ -28,7 +28,8 @@ def record(page: Page, source: Path) -> None:
     with TemporaryDirectory() as directory:
         results = run_page(page, Path(directory), installation)
     failures = {result.command.line: result.exit_codes for result in results if any(result.exit_codes)}
-    pages = sorted((recorded() | {page.name: failures}).items())
+    names = {listed.name for listed in released_pages()}  # A release replaces its candidate's pages.
+    pages = sorted((name, codes) for name, codes in (recorded() | {page.name: failures}).items() if name in names)
     FILE.write_text("{\n" + ",\n".join(f"  {json.dumps(name)}: {json.dumps(codes)}" for name, codes in pages) + "\n}\n")
 
 

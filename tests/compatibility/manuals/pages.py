@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache
 
-from tests.compatibility.releases import RELEASE_COMMITS, archive_of
+from tests.compatibility.releases import MANUAL_COMMITS, RELEASE_COMMITS, archive_of
 from tests.docs.pages import START_DEMO, STOP_DEMO, Block, parse_blocks
 
 
@@ -38,7 +38,7 @@ class Page:
 def released_pages() -> list[Page]:
     """Return each distinct page, from the first release that has it. Raises NoHistory."""
     pages: dict[object, Page] = {}
-    for commit in RELEASE_COMMITS:
+    for commit in MANUAL_COMMITS:
         for page in _manual(commit):
             pages.setdefault(_inputs(page.text), page)
     return [page for inputs, page in pages.items() if inputs]

@@ -14,7 +14,7 @@ from tests.docs.pages import INTERRUPT, Block, Command
 from tests.docs.play import Installation, Player, player
 from tests.docs.shell import COMMAND_TIMEOUT_S, Terminal
 
-_EXITS_EARLY = re.compile(r"\| *(head|grep -m)")  # Whether the writer then gets a SIGPIPE is a race.
+_EXITS_EARLY = re.compile(r"\| *(head|grep( -\w+)* -\w*m)")  # Whether the writer then gets a SIGPIPE is a race.
 # What today's demo, UI, agent, drill, and `var lock` print when the reader can continue.
 _READY = re.compile(r"Ctrl-C to stop|agent started!|There's no leader|holds the lock")
 _QUIET_S = 3.0  # longer than an election
