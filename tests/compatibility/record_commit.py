@@ -106,7 +106,7 @@ class Recorder:
             self._runner.save("runbook.json", self._runner.raftsim("plan", "plan.yaml", *PLAN_OPTIONS, "-runbook"))
         if self._runner.includes("061261702"):
             record_since_0_5.record(self._runner)
-        if self._runner.includes("230436134"):
+        if self._runner.includes("8e799e862"):
             record_since_0_6.record(self._runner)
 
     def _record_simulations(self) -> None:
