@@ -23,6 +23,12 @@ def clusters_at_address(address_variables: Sequence[str]) -> list[str]:
     return [name for name in cluster_names() if address in _http_addresses(name)]
 
 
+def is_address_elsewhere(name: str, address_variables: Sequence[str]) -> bool:
+    """Return whether the shell's address is known not to be this cluster's. A corrupt plan doesn't prove that."""
+    at_address = clusters_at_address(address_variables)
+    return name not in at_address and bool(at_address or _http_addresses(name))
+
+
 def _http_addresses(name: str) -> list[str]:
     try:
         return [node.http_address for node in load_plan(cluster_dir(name)).nodes]

@@ -11,7 +11,7 @@ from raftsim.cli.printing.terminal import show
 from raftsim.local_cluster.cluster import is_temporary, owner_command, owner_of
 from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.shell_address import address_variable, clusters_at_address
+from raftsim.local_cluster.shell_address import address_variable, clusters_at_address, is_address_elsewhere
 from raftsim.local_cluster.state_dir import cluster_names
 from raftsim.products.registry import ADDRESS_VARIABLES
 
@@ -25,8 +25,8 @@ def show_selection(directory: Path, *, checks_address: bool, expects_lasting_dat
     if is_temporary(directory) and (has_others or expects_lasting_data):
         show(f"Warning: cluster {name} is temporary. {_fate(directory)}", stream=sys.stderr)
     variable = address_variable(ADDRESS_VARIABLES)
-    at_address = clusters_at_address(ADDRESS_VARIABLES)
-    if checks_address and variable and name not in at_address:
+    if checks_address and variable and is_address_elsewhere(name, ADDRESS_VARIABLES):
+        at_address = clusters_at_address(ADDRESS_VARIABLES)
         choice = f" To act on that one, add -name={at_address[0]}." if len(at_address) == 1 else ""
         show(f"Warning: cluster {name} isn't the one at {variable}.{choice}", stream=sys.stderr)
 

@@ -63,6 +63,17 @@ def test_commands_name_the_cluster_and_warn_about_the_address():
     assert raftsim("cluster", "env", env=shell).stderr == "Using cluster default\n"
 
 
+@pytest.mark.parametrize("is_another_at_address", [False, True])
+def test_corrupt_cluster_gets_the_address_warning_only_if_another_cluster_is_there(is_another_at_address):
+    http, rpc = free_base_ports(1)
+    for name in ("default", "b") if is_another_at_address else ("default",):
+        LocalCluster.create(cluster_dir(name), ClusterSpec(1, http, rpc))
+    (cluster_dir("default") / "cluster.json").write_text("garbage")
+    destroyed = raftsim("cluster", "destroy", env={"NOMAD_ADDR": f"http://127.0.0.1:{http}"})
+    assert destroyed.stdout == "Destroyed cluster default\n"
+    assert ("isn't the one at NOMAD_ADDR" in destroyed.stderr) == is_another_at_address
+
+
 def test_port_that_another_program_uses():
     with socket.create_server(("127.0.0.1", 0)) as program:
         error = error_of("start", "-nodes=1", f"-http-port={program.getsockname()[1]}", "-rpc-port=0")
