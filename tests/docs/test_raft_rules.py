@@ -16,8 +16,9 @@ from tests.docs.tables import REFERENCE, marked, table
 
 PAGE = REFERENCE / "raft-rules.md"
 TABLES = {check: table(PAGE, f"`{check}`") for check in re.findall(r"(?m)^### `(.+)`$", PAGE.read_text())}
-CHECKS = {rule: check for check, found in TABLES.items() for rule in found.column("Mutant")}
-MUTANTS = {rule: marked(cell)[0] for found in TABLES.values() for rule, cell in found.column("Mutant").items()}
+ROWS = [(check, *row) for check, found in TABLES.items() for row in found.column("Mutant").items()]
+CHECKS = {rule.removesuffix("*"): check for check, rule, _ in ROWS}
+MUTANTS = {rule.removesuffix("*"): marked(cell)[0] for _, rule, cell in ROWS}
 
 
 def failure_with_rules(id, monkeypatch):

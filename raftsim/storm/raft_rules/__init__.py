@@ -2,7 +2,7 @@
 must not. See docs/reference/raft-rules.md.
 
 - `checked_raft.py`: runs the real protocol, and passes each input to the checks
-- `rule.py`: the names of the rules
+- `rule.py`: each rule's name and requirement
 - `server.py` and `quorums.py`: what all checks share
 - `voter.py`, `candidate.py`, and `founders.py`: elections
 - `follower.py`: Appends and snapshots from a leader
