@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.ops.why.gossip_pool import find_strays
 from raftsim.ops.why.leadership import Claim, best_configuration, find_claim, time_without_claim
 from raftsim.ops.why.log_progress import LogProgress, measure_progress
@@ -147,7 +148,7 @@ def prove(
         claim=claim,
         has_quorum=has_quorum,
         progress=progress,
-        commits=_commits(servers, states, context, observer) if has_quorum else None,
+        commits=_commits(servers, states, context, observer, survey.faults) if has_quorum else None,
         strays=find_strays(survey, observations, servers, trusts_ports=context.trusts_ports) if has_quorum else (),
         may_be_split=observer.uses_gossip and len(voters) == 1 and not any(seen.neighbors for seen in observations),
         leader_unreachable=leader_unreachable,
@@ -156,7 +157,19 @@ def prove(
     )
 
 
-def _commits(servers: Sequence[Server], states: dict[str, State], context: Context, observer: Observer) -> bool | None:
+def with_blocking_faults(servers: Sequence[Server], faults: Sequence[InjectedFault]) -> list[Server]:
+    """Return the servers that an injected fault may keep from storing entries, although they still respond."""
+    faulty = {name for fault in faults if fault.is_blocking and not fault.is_on_links for name in fault.servers}
+    return [server for server in servers if server.process and server.process.name in faulty]
+
+
+def _commits(
+    servers: Sequence[Server],
+    states: dict[str, State],
+    context: Context,
+    observer: Observer,
+    faults: Sequence[InjectedFault],
+) -> bool | None:
     """Return whether entries commit. An idle leader needs a quorum that's ready for its next entry."""
     progress, voters = context.progress, _voters(servers)
     if observer.apply_can_hang and progress.commits:
@@ -171,9 +184,11 @@ def _commits(servers: Sequence[Server], states: dict[str, State], context: Conte
         return progress.commits
     if observer.leader_can_hang and context.claim and not context.claim.main_loop_active:
         return False if context.claim.main_loop_stalled_s >= observer.commit_s else None
+    blocked = with_blocking_faults(voters, faults)
     ready = [
         voter
         for voter in voters
+        if voter not in blocked
         if states[voter.key] in WORKING or (states[voter.key] not in CANNOT_VOTE and is_caught_up(voter, context))
     ]
     return True if not voters or 2 * len(ready) > len(voters) else None

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from raftsim.ops.why.case import Case, keys_of
+from raftsim.ops.why.cluster_state import with_blocking_faults
 from raftsim.ops.why.commands import cluster_command
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
 from raftsim.ops.why.roster import Server
@@ -37,8 +38,7 @@ def without_files(case: Case) -> list[Server]:
 
 def unreliable_servers(case: Case) -> list[Server]:
     """Return the servers whose disks can't be counted on, although they may still work."""
-    faulty = {name for fault in case.faults if fault.is_blocking and not fault.is_on_links for name in fault.servers}
-    return [*without_files(case), *(one for one in case.cluster.servers if one.process and one.process.name in faulty)]
+    return [*without_files(case), *with_blocking_faults(case.cluster.servers, case.faults)]
 
 
 def injected_faults(case: Case) -> Finding:

@@ -96,6 +96,14 @@ def test_faults_of_paused_and_dead_servers_are_repaired(site, commands):
     follow_why(site)
 
 
+def test_idle_cluster_is_only_writable_with_a_quorum_of_working_disks(site):
+    run(site, "cluster node disk n2 -stall=forever")
+    wait_until(lambda: site.why()["Writable"] == "yes")
+    run(site, "cluster node disk n3 -stall=forever")
+    assert site.why()["Writable"] != "yes"
+    follow_why(site)
+
+
 def test_one_way_cut_is_not_blamed_on_a_disk(site):
     run(site, "cluster node kill n3")
     run(site, "cluster link n1 n2 -cut")
@@ -111,7 +119,6 @@ def test_recording_of_faults_passes(tmp_path):
         for fault in ("loss", "clog", "read_only", "clock", "slow", "partition"):
             run(site, f"cluster {CASES[fault][0]}")
         run(site, "cluster heal -all")
-        wait_until(site._write)  # During an election, the recording would expect no leader, and a replay may have one.
         run(site, f"record -o={tmp_path / 'faults.yaml'}")
     finally:
         site.raftsim("cluster destroy")
