@@ -4,6 +4,9 @@ This measures the time to open a trace, the playback frame rate, the time until 
 killed, and the download size and startup time of the static site. Other programs on the machine can slow all of these
 down, so the web UI's CPU time is also measured. That's the total that the renderer processes have used since they
 started.
+
+Load times are measured from the start of navigation. Each frame advances the clock by 1/60 of a second, so every run
+draws the same frames.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@ There are no snapshots, so the server has to read and apply every entry. The ben
 responds, the time until it commits a write (which requires all earlier entries), and its resident memory. For the join,
 see install.py.
 
+Only the last 17,000 entries of the restart generate change events.
+
 In the join's table, memory is each process's resident set size, and the leader's peak is measured from just before the
 third server starts.
 """

@@ -57,6 +57,7 @@ MOVED_TOPICS: Final = {
 # Sections that have been renamed, or have left a page that still exists.
 MOVED_SECTIONS: Final = {
     "agent-swarm#cost-and-reach": "benchmarks#agent-tier",
+    "benchmarks#commands": "benchmarks#run-the-benchmarks-yourself",
     "benchmarks#how-does-adding-a-server-affect-the-cluster": "benchmarks#snapshot-install",
     "benchmarks#how-does-cluster-size-affect-throughput": "benchmarks#throughput-by-cluster-size",
     "benchmarks#how-does-network-delay-affect-failover": "benchmarks#failover-by-network-delay",
@@ -65,7 +66,7 @@ MOVED_SECTIONS: Final = {
     "benchmarks#how-fast-is-the-simulator": "benchmarks#simulation",
     "benchmarks#how-fast-is-the-swarm": "benchmarks#simulation",
     "benchmarks#how-fast-is-the-web-ui": "benchmarks#web-ui",
-    "benchmarks#how-long-do-commands-take": "benchmarks#commands",
+    "benchmarks#how-long-do-commands-take": "benchmarks#run-the-benchmarks-yourself",
     "benchmarks#how-long-does-a-server-take-to-start": "benchmarks#startup-with-a-long-log",
     "benchmarks#how-long-is-the-outage-when-the-leader-crashes": "benchmarks#failover",
     "benchmarks#how-many-writes-per-second-can-it-handle": "benchmarks#throughput",
