@@ -66,8 +66,8 @@ async def test_tour_lecture_and_decision(visit: Visit, address: str) -> None:
 
 
 async def test_features_requiring_server_are_hidden(visit: Visit, address: str) -> None:
-    page = await visit(f"{address}#stop=8.99", width=360, dark=True)
-    await expect(page.locator("#tour-text")).to_contain_text("responds: x = 7")  # and no task follows
+    page = await visit(f"{address}#stop=9.99", width=360, dark=True)
+    await expect(page.locator("#tour-text")).to_contain_text("Remove dead peers before")  # and no task follows
     await page.get_by_role("button", name="Finish the tour").click()
     await expect(page.get_by_role("heading", name="What's next?")).to_be_visible()
     await expect(page.get_by_text("raftsim run figure-8")).to_be_hidden()
