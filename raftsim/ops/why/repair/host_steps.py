@@ -56,6 +56,15 @@ def check_disks(replicas: Sequence[Replica]) -> Iterator[Step]:
         yield _step(f"Check that {names(remote)} can write to disk", remote)
 
 
+def stop_history(holders: Sequence[Replica], condition: str) -> Iterator[Step]:
+    """Yield the steps that keep these servers from electing a leader. They keep their data."""
+    reason = "so that the separate history can't accept more writes"
+    running = [replica for replica in holders if replica.presence is not Presence.DOWN]
+    yield from (_node_step(f"Stop {one.name}, {reason}", "stop", one, condition) for one in running if one.process)
+    if remote := [replica for replica in running if not replica.process]:
+        yield Step(f"Stop {names(remote)}, {reason}", condition=condition, servers=_keys(remote))
+
+
 def discard(replicas: Sequence[Replica], condition: str) -> Iterator[Step]:
     """Yield the steps that leave these servers stopped and empty."""
     for replica in replicas:

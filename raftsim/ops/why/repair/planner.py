@@ -48,13 +48,13 @@ def plan_repair(cases: Sequence[Case], findings: Sequence[Finding], survey: Surv
         repair = _Planner(replicas, histories, findings, cases[0]).plan()
     else:
         repair = _plan_without_data(replicas, findings)
-    withdrawals = list(_withdraw_peers_files(replicas, histories))
+    precautions = [*_withdraw_peers_files(replicas, histories), *_stop_other_histories(replicas, histories, repair)]
     if clearing:  # Any other problem shows in the next diagnosis.
-        return replace(repair, steps=(*withdrawals, *clearing, *repair.steps))
+        return replace(repair, steps=(*precautions, *clearing, *repair.steps))
     # The remaining problems may be effects of the others, so their rules' steps could contradict the plan.
     remaining = [finding for finding in findings if not repair.steps or _is_independent(finding, repair, histories)]
     checks = [step for finding in remaining for step in finding.steps if not step.destructive]
-    return replace(repair, steps=tuple(dict.fromkeys([*withdrawals, *repair.steps, *checks])) or (_CHECK_AGAIN,))
+    return replace(repair, steps=tuple(dict.fromkeys([*precautions, *repair.steps, *checks])) or (_CHECK_AGAIN,))
 
 
 def _withdraw_peers_files(replicas: Sequence[Replica], histories: Sequence[History]) -> Iterator[Step]:
@@ -64,6 +64,15 @@ def _withdraw_peers_files(replicas: Sequence[Replica], histories: Sequence[Histo
             is_awaited = bool(histories) and histories[0].awaits(peers)
             if not is_awaited and peers.path != process.rejected_file:
                 yield host_steps.withdraw_peers(replica, peers.path)
+
+
+def _stop_other_histories(replicas: Sequence[Replica], histories: Sequence[History], repair: Repair) -> Iterator[Step]:
+    """Restoring servers and links can revive a history, which would acknowledge writes until a later step erases it."""
+    erased = {key for step in repair.steps if step.destructive for key in step.servers}
+    for history in histories[1:]:
+        if history.may_regain_leader(replicas):
+            holders = [holder for holder in history.holders if holder.keys & erased]
+            yield from host_steps.stop_history(holders, _keeping(histories[0]))
 
 
 def _after_clearing(replicas: Sequence[Replica], case: Case) -> list[Replica]:
@@ -259,7 +268,7 @@ class _Planner:
     def _discard(self, history: History, holders: Sequence[Replica]) -> Iterator[Step]:
         if holders and history.leader and history.contact.process:  # A wipe keeps no copy.
             yield replace(self._api, contact=history.contact).back_up(history.backup_name)
-        condition = f"you want to keep {self._kept.contact.name}'s cluster and accept losing {_writes_in(history)}"
+        condition = f"{_keeping(self._kept)} and accept losing {_writes_in(history)}"
         yield from host_steps.discard(holders, condition)
 
     def _loss(self) -> str:
@@ -302,5 +311,10 @@ class _Planner:
             yield from (api.join(replica), api.promote(replica, ""))
 
 
+def _keeping(kept: History) -> str:
+    return f"you want to keep {kept.contact.name}'s cluster"
+
+
 def _writes_in(history: History) -> str:
-    return f"the separate history on {names(history.holders)} (up to index {history.log.last_index})"
+    growth = ", and still accepting writes" if history.leader else ""
+    return f"the separate history on {names(history.holders)} (up to index {history.log.last_index}{growth})"

@@ -36,7 +36,7 @@ class Losses:
 
     def announce(self, condition: str) -> None:
         """Give up the other histories that a step's condition lists."""
-        for holders in re.findall(r"the separate history on (.*?) \(up to index", condition):
+        for holders, end, grows in re.findall(r"the separate history on (.*?) \(up to index (\d+)(, and)?", condition):
             names = re.findall(r"\bn\d+\b", holders)
             kept = re.search(r"(?:keep|writes that) (n\d+)", condition)[1]
             assert set(names).isdisjoint(log.name for log in self._history_of(kept)), f"not separate: {condition}"
@@ -48,6 +48,8 @@ class Losses:
             is_protected = kept_ledger and kept_ledger.parent and not descends
             undoes_removal = is_protected and self._removals_on(kept_names) - self._removals_on(names)
             assert undoes_removal or not has_more_writes, f"a needless loss: {names} have every write"
+            later = sorted(index for index, _, _ in self._writes_on(names) if index > int(end))
+            assert grows or not later, f"an understated loss: {names} have accepted the writes at {later} since"
             self.give_up(names, kept)
 
     def give_up(self, names: Iterable[str], kept: str) -> None:

@@ -104,6 +104,7 @@ class SimulatedSite:
             r"Resume or restart (.*)'s process": self._resume,
             r"Check the network(.*)": self._check_network,
             r"(Check .*disk.*|Use a faster disk.*|If this continues.*)": self._check_hardware,
+            r"Stop (n\d.*), so that the separate history": self._stop,
             r"Stop (n\d.*), and move (?:its|their) data": self._move_data_aside,
             r"Restart (.*) with (\S+) in retry_join, and without": self._restart_to_join,
             r"Move that server's data directory aside, and start it with (\S+) in retry_join": self._replace_data,
@@ -141,7 +142,9 @@ class SimulatedSite:
         if condition.startswith("the servers still don't form a cluster"):
             self._world.run_until(self._world.leader, _SETTLE_S)
             return not any(logs[0].has_had_leader for logs in logs_by_history(self._world, sorted(self._known)))
-        assert re.search(r"accept losing|you've recovered", condition), f"unknown condition: {condition}"
+        assert re.search(r"accept losing|you want to keep|you've recovered", condition), (
+            f"unknown condition: {condition}"
+        )
         return True
 
     # Carrying it out
@@ -211,6 +214,10 @@ class SimulatedSite:
             self._world.faults.clear(self._world.faults.of(DiskFault, name))
         if re.search("network|link", text):
             self._check_network(text)
+
+    def _stop(self, text: str) -> None:
+        for name in self._servers_in(text):
+            self._world.servers[name].kill()
 
     def _move_data_aside(self, text: str) -> None:
         for name in self._servers_in(text):

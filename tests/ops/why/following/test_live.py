@@ -241,6 +241,15 @@ def test_servers_that_missed_a_recovery_rejoin(site: LiveSite) -> None:
     assert {status.membership for status in site.cluster.status()} == {"voter"}
 
 
+@pytest.mark.parametrize("fault", ["isolate", "pause"])
+def test_other_history_is_stopped_before_it_can_regain_a_leader(site: LiveSite, fault: str) -> None:
+    site.start()
+    site.recover_alone("n3")
+    assert site.raftsim(f"cluster node {fault} n1").code == 0
+    wait_until(lambda: commands(site)[:2] == ["raftsim cluster node stop n1", "raftsim cluster node stop n2"])
+    repair(site)
+
+
 @pytest.mark.parametrize("verb", ["restart", "stop"])
 def test_unused_recovery_is_given_up_for_a_later_write(site: LiveSite, verb: str) -> None:
     site.start()

@@ -78,6 +78,18 @@ def test_unused_recovery_is_not_kept_instead_of_later_writes() -> None:
     assert "the separate history on n3" in outcome.transcript
 
 
+def test_compacted_recovery_is_not_kept_instead_of_a_write_that_it_lacks() -> None:
+    outcome = follow_in_simulation(saved_plan("compacted-recovery"))
+    assert not outcome.problem, outcome.transcript
+    assert "the separate history on n2" in outcome.transcript
+
+
+def test_history_is_stopped_before_the_repair_can_revive_it() -> None:
+    outcome = follow_in_simulation(saved_plan("revived-history"))
+    assert not outcome.problem, outcome.transcript
+    assert outcome.transcript.index("> Stop n3, so that") < outcome.transcript.index("> Start n2")
+
+
 def test_recovery_with_a_removal_is_kept_instead_of_later_writes() -> None:
     outcome = follow_in_simulation(saved_plan("recovery-with-a-removal"))
     assert (outcome.problem, outcome.failed_commands) == ("", []), outcome.transcript
