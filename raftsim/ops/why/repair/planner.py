@@ -233,10 +233,10 @@ class _Planner:
         yield host_steps.correct_address(replica, self._kept.contact, condition)
 
     def _remove_displaced(self) -> Iterator[Step]:
-        """Remove the members whose addresses belong to other members. A join replaces such a member by itself."""
+        """Remove the members whose addresses belong to other servers, unless a join will replace them."""
         kept = self._kept
         ids = {replica.id for replica in self._replicas}
-        taken = {replica.address for replica in kept.holders if kept.member(replica)}
+        taken = {replica.address for replica in kept.holders if kept.member(replica) or replica not in self._wanted}
         for member in kept.log.members:
             if member.id not in ids and member.address in taken:
                 yield self._api.remove(member.id, member.id, member.address, f"{member.id} is permanently lost")

@@ -190,13 +190,20 @@ class SimulatedSite:
 
     def _launch(self, name: str) -> None:
         """Keep the server's configuration. The swarm's own start would correct its join settings."""
-        if not self._world.output(name):  # The storm ended before this server was set up.
+        if not self._is_set_up(name):
             self._deployment.start(name)
             self._deployment.enabled.clear()
         elif not self._world.is_up(name):
             if exits.is_explained(self._world.servers[name].halted, exits.JOIN_FAILED):  # Its log blames the limit.
                 self._world.configure(name, _without_join_limit(self._world.settings(name)))
             self._world.restart(name)
+
+    def _is_set_up(self, name: str) -> bool:
+        """The storm can end before a new server has its settings, or before a moved one has its new address in them."""
+        if not self._world.output(name):
+            return False
+        listed = self._world.settings(name).get("raftsim.servers") or ()
+        return all(server["address"] == self._world.rpc_address(name) for server in listed if server["name"] == name)
 
     def _check_host(self, text: str) -> None:
         self._check_network(text)

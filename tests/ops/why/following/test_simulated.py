@@ -105,6 +105,17 @@ def test_removal_from_before_a_recovery_is_respected() -> None:
     assert "> Add n2" not in outcome.transcript
 
 
+def test_member_is_removed_if_a_removed_disk_runs_at_its_address() -> None:
+    outcome = follow_in_simulation(saved_plan("removed-disk-at-a-members-address"))
+    assert (outcome.problem, outcome.failed_commands) == ("", []), outcome.transcript
+    assert "> Remove" in outcome.transcript
+
+
+def test_harness_completes_the_settings_of_a_moved_server() -> None:
+    outcome = follow_in_simulation(saved_plan("unfinished-move"))
+    assert "> Check that http://10.0.0.7:4646 is running" in outcome.transcript
+
+
 @pytest.mark.parametrize(
     ("name", "step"), [("slow-disk", "faster disk for n2"), ("failing-disks", "n1, n2, and n3 can write to disk")]
 )
