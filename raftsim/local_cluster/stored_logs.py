@@ -13,7 +13,8 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.raft.config import Config
 from raftsim.raft.log import EntryId, Log
 from raftsim.server.history import History, Recovery
-from raftsim.server.raft_status import last_write, quorums
+from raftsim.server.last_write import last_write
+from raftsim.server.raft_status import quorums
 from raftsim.server.storage.errors import DataLost, StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem
 from raftsim.server.storage.inspection import inspect
@@ -91,6 +92,8 @@ def read_stored_log(
         raise StorageError(f"{wal.parent}: {IDENTITY_FILE} is missing")
     last = Position.after(data.restored)
     incarnation = 0 if data.restored.hard.founder else data.identity.incarnation
+    log = Log(data.restored.entries, data.restored.base_index, data.restored.base_term)
+    write = last_write(log, log.last_index)
     return StoredLog(
         name=name,
         id=data.identity.server_id,
@@ -100,6 +103,6 @@ def read_stored_log(
         last_index=last.index,
         config=data.latest_config,
         base_index=data.restored.base_index,
-        last_write=last_write(Log(data.restored.entries, data.restored.base_index, data.restored.base_term)),
+        last_write=(write["term"], write["index"]),
         recovery=data.identity.recovery,
     )

@@ -20,7 +20,7 @@ subject:
   `root_key_activation.py`, and `initial_config.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`
 - observability: `node_view.py`, `status_types.py`, `raft_status.py`, `latency_samples.py`, `change_events.py`,
-  `secret_filter.py`, `committed_configurations.py`, `transfer_meter.py`, `transfer_text.py`
+  `secret_filter.py`, `committed_configurations.py`, `transfer_meter.py`, `transfer_text.py`, `last_write.py`
 - `storage`: on-disk data
 - `faults`: fault models for links, disks, and clocks
 """

@@ -26,7 +26,7 @@ from raftsim.server.leader_duties import LeaderDuties
 from raftsim.server.machine_layers import MachineLayers
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
-from raftsim.server.raft_status import last_write, reasons, removals, status, votes
+from raftsim.server.raft_status import reasons, removals, status, votes
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.status_types import (
     LookupProblem,
@@ -165,8 +165,7 @@ class NodeView:
         if servers and node.raft.leader is None:
             why["votes"] = votes(node.raft)
         if servers:
-            term, index = last_write(node.raft.log)
-            why["last_write"] = {"term": term, "index": index, "compacted": 0 < index == node.raft.log.base_index}
+            why["last_write"] = node.compaction.writes.last_write(node.raft.log, node.raft.log.last_index)
         if self.recovery:
             why["recovered_from"] = {"history_id": self.recovery.previous.id, "term": self.recovery.term}
         if self.recoveries:

@@ -5,11 +5,9 @@ from __future__ import annotations
 from math import isfinite
 
 from raftsim.raft.config import Config
-from raftsim.raft.log import NOOP, EntryId, Log
 from raftsim.raft.progress import voting_followers
 from raftsim.raft.roles import LEADER
 from raftsim.raft.state import RaftState
-from raftsim.server.initial_config import is_initial_config
 from raftsim.server.status_types import (
     ConfigurationStatus,
     ElectionStatus,
@@ -71,15 +69,6 @@ def configuration(raft: RaftState) -> ConfigurationStatus:
 def removals(config: Config) -> dict[str, str]:
     """Return the recorded cause of each removal, except for the servers that have returned."""
     return {removal.id: removal.cause for removal in config.removed if config.address(removal.id) is None}
-
-
-def last_write(log: Log) -> EntryId:
-    """Return the last entry that may have changed the data, which can be the last compacted one, or else (0, 0)."""
-    for index in range(log.last_index, log.base_index, -1):
-        entry = log.slice(index - 1, index)[0]
-        if entry.kind != NOOP and isinstance(entry.data, bytes) and not is_initial_config(entry.data):
-            return entry.term, index
-    return log.base_term, log.base_index
 
 
 def quorums(config: Config) -> list[dict[str, str]]:

@@ -70,20 +70,17 @@ class History:
         Log positions are only comparable if one history was recovered from the other, or both from one cluster.
         """
         (term, index), (other_term, other_index) = self.log.last_write, other.log.last_write
-        is_later = term >= other_term and index > other_index
+        if term < other_term or index <= other_index:
+            return False
         if self._may_descend_from(other):
-            return is_later
+            return True
         both_recovered = self.log.cluster_id == other.log.cluster_id and self.log.recoveries > 0
         if other.origin is None or not (both_recovered or other._may_descend_from(self)):
             return False
-        # A recovery is only given up if it shows no write or deliberate removal since.
-        if REQUESTED in other.log.removals.values():
-            return False
-        if other_term <= other.origin.term:
-            return is_later
-        # Compaction can hide a write, but a possible loss is better than a certain one. The recovery appended the entry
-        # at `other_index` itself, so it lacks any write here from that index on, whatever the terms are.
-        return other.log.is_write_compacted and not self.log.is_write_compacted and index >= other_index
+        # A recovery is only given up if it shows no write or deliberate removal since. Compaction can hide a write, but
+        # a possible loss is better than a certain one.
+        is_less_certain = other.log.is_write_compacted and not self.log.is_write_compacted
+        return (other_term <= other.origin.term or is_less_certain) and REQUESTED not in other.log.removals.values()
 
     def _may_descend_from(self, other: History) -> bool:
         """A server only records its last recovery, so it can't rule out any history from before the previous one."""

@@ -262,6 +262,22 @@ def test_unused_recovery_is_given_up_for_a_later_write(site: LiveSite, verb: str
     assert site.raftsim(f"var get {address} later").code == 0
 
 
+@pytest.mark.parametrize("restarts", [False, True])
+def test_restored_recovery_is_kept_instead_of_a_longer_log(site: LiveSite, tmp_path: Path, restarts: bool) -> None:
+    site.start()
+    backup = tmp_path / "backup.snap"
+    assert site.raftsim(f"operator snapshot save {backup}").code == 0
+    site.recover_alone("n3")
+    old, recovered = (f"-address=http://{site.cluster.nodes[name].plan.http_address}" for name in ("n1", "n3"))
+    for number in range(12):
+        wait_until(lambda path=f"old/{number}": site.raftsim(f"var put {old} -force {path} k=v").code == 0)
+    wait_until(lambda: site.raftsim(f"operator snapshot restore {recovered} {backup}").code == 0)
+    if restarts:
+        site.node("restart", "n3")
+    wait_until(lambda: "raftsim cluster node wipe n1" in commands(site))
+    assert "raftsim cluster node wipe n3" not in commands(site)
+
+
 def test_hint_leads_from_a_removed_server_to_a_member(site: LiveSite) -> None:
     site.start()
     site.remove("n1")
