@@ -185,6 +185,8 @@ def _commits(
     if observer.leader_can_hang and context.claim and not context.claim.main_loop_active:
         return False if context.claim.main_loop_stalled_s >= observer.commit_s else None
     blocked = with_blocking_faults(voters, faults)
+    if any(leader in blocked for leader in leaders):
+        return None  # A leader only commits what its own disk has stored.
     ready = [
         voter
         for voter in voters

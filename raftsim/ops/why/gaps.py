@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from raftsim.base.phrases import listed
+from raftsim.ops.why.cluster_state import with_blocking_faults
 from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.findings import Step
 from raftsim.ops.why.reliability import Risk
@@ -69,7 +70,9 @@ def _unverified_commits(diagnosis: Diagnosis) -> Iterator[Step]:
     cluster, access = diagnosis.case.cluster, diagnosis.case.repairs.log_access
     if not cluster.has_quorum or cluster.writable is not None:
         return
-    if cluster.progress.last_index is None:
+    if with_blocking_faults(cluster.servers, diagnosis.case.faults):
+        yield Step("An injected fault may keep the servers from storing new entries")
+    elif cluster.progress.last_index is None:
         yield Step(f"The end of the leader's log couldn't be read, so writes may be stuck. {access}")
     elif cluster.progress.commits and cluster.claim and cluster.claim.main_loop_active is None:
         advice = _metrics_advice(diagnosis, access)

@@ -7,6 +7,7 @@ import pytest
 
 from raftsim.faults.catalog import FAULTS
 from raftsim.faults.fault import Needs
+from raftsim.local_cluster.cluster import leader_of
 from raftsim.scenario.language.read_network import LINK
 from tests.ops.why.following.live_site import LiveSite
 from tests.polling import wait_until
@@ -97,10 +98,20 @@ def test_faults_of_paused_and_dead_servers_are_repaired(site, commands):
 
 
 def test_idle_cluster_is_only_writable_with_a_quorum_of_working_disks(site):
-    run(site, "cluster node disk n2 -stall=forever")
+    leader = wait_until(lambda: leader_of(site.cluster.status()))
+    first, second = sorted(site.cluster.nodes.keys() - {leader.name})
+    run(site, f"cluster node disk {first} -stall=forever")
     wait_until(lambda: site.why()["Writable"] == "yes")
-    run(site, "cluster node disk n3 -stall=forever")
+    run(site, f"cluster node disk {second} -stall=forever")
     assert site.why()["Writable"] != "yes"
+    follow_why(site)
+
+
+def test_idle_cluster_is_not_writable_if_the_leaders_disk_is_stalled(site):
+    run(site, "cluster node disk leader -stall=forever")
+    diagnosis = site.why()
+    assert diagnosis["Writable"] != "yes"
+    assert "-address" not in " ".join(diagnosis["Reasons"])
     follow_why(site)
 
 
