@@ -58,6 +58,7 @@ class ScenarioFromLog(RecordedSteps):
         self._clogs: list[tuple[float, Step]] = []  # when each clog since the last heal started, and its step's value
         self._repairs: list[Step] = []  # the steps that clear the other faults in effect
         self._may_have_exited: set[str] = set()  # the servers that had a disk fault since they started
+        self._settling_s = _SETTLING_TIMEOUTS * plan.spec.election_timeout_max_s
         self.requires_effects = True
         elections = 0  # counts only successful elections
         for event in events:
@@ -68,7 +69,7 @@ class ScenarioFromLog(RecordedSteps):
                 self._leader, elections = event.node, elections + 1
             elif event.node == self._leader and event.what in _ENDS_LEADERSHIP:
                 self._leader = None
-        self._add_final_steps(events, _SETTLING_TIMEOUTS * plan.spec.election_timeout_max_s)
+        self._add_final_steps(events)
 
     def expectations(self) -> list[Step]:
         """Return the expectations that hold once the cluster has settled after the last action."""
@@ -99,6 +100,7 @@ class ScenarioFromLog(RecordedSteps):
     def _steps_for(self, event: HistoryEvent) -> Iterator[Step]:
         """Yield the steps that reproduce an event. Most events don't need any."""
         name, was_up = event.node, event.node in self._up
+        self._return_votes(event.time)
         self._track_availability(event)
         if event.what in (action_log.START, action_log.RESTART) and was_up and name in self._may_have_exited:
             self._may_have_exited.discard(name)
@@ -136,6 +138,12 @@ class ScenarioFromLog(RecordedSteps):
             if event.what == Isolate.name:
                 self._isolated.add(name)
             yield {_VERBS[event.what]: name}
+
+    def _return_votes(self, time: float) -> None:
+        """A leader returns the vote of every connected server if the cluster has had time to settle."""
+        has_settled = self._last_s is not None and time - self._last_s >= self._settling_s
+        if self._may_not_vote and has_settled and self._has_quorum():
+            self._may_not_vote -= self._up - self._paused - self._isolated - self._may_have_exited
 
     def _track_availability(self, event: HistoryEvent) -> None:
         if event.what == Pause.name:
@@ -205,9 +213,9 @@ class ScenarioFromLog(RecordedSteps):
             yield {"change": {name: "voter" if voter else "non-voter"}} if name in self._known else step
             self._known.add(name)
 
-    def _add_final_steps(self, events: Sequence[HistoryEvent], settling_s: float) -> None:
+    def _add_final_steps(self, events: Sequence[HistoryEvent]) -> None:
         if self._last_s is not None:
-            self.pass_time(max(events[-1].time, self._last_s + settling_s))
+            self.pass_time(max(events[-1].time, self._last_s + self._settling_s))
         has_quorum = self._has_quorum()
         if has_quorum is None:
             self.steps.append(FINAL_WAIT)

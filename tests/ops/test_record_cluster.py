@@ -134,12 +134,32 @@ DURABLE, NO_LEADER = [{"acked": "present"}], [{"leader": "none"}]
 )
 def test_recording_that_ends_before_the_cluster_settles_replays(actions: str, expected: list[Step]) -> None:
     events = [HistoryEvent(2.0 + 0.3 * i, *action.split()) for i, action in enumerate(actions.split(", "))]
+    assert_replays(events, expected)
+
+
+def assert_replays(events: list[HistoryEvent], expected: list[Step]) -> None:
     recorded = ScenarioFromLog(PLAN, [*STARTUP, *events])
     assert recorded.expectations() == expected
     text = write({"name": "recorded", "steps": recorded.steps, **({"expect": expected} if expected else {})}, ())
     for seed in range(3):
         report = run_simulated(parse(text, "recorded.yaml"), seed, lambda _: None)
         assert report.verdict == PASS, report.reason
+
+
+@pytest.mark.parametrize(
+    ("actions", "gap_s", "expected"),
+    [
+        ("wipe n2, restart n2, wipe n3, restart n3", 5.0, DURABLE),
+        ("wipe n2, restart n2, crash n3", 5.0, DURABLE),
+        ("wipe n2, restart n2, crash n3", 0.001, []),
+        ("wipe n2, crash n3, restart n2, restart n2", 5.0, []),
+    ],
+)
+def test_wiped_server_counts_once_a_leader_has_returned_its_vote(
+    actions: str, gap_s: float, expected: list[Step]
+) -> None:
+    events = [HistoryEvent(2.0 + gap_s * i, *action.split()) for i, action in enumerate(actions.split(", "))]
+    assert_replays(events, expected)
 
 
 def test_action_log_is_bounded_and_tolerates_torn_writes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
