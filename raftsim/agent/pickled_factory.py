@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 import inspect
 import os
 import re
@@ -33,6 +34,8 @@ class _FactoryPickler(Pickler):  # type: ignore[misc]
             is_top_level = getattr(module, value.__qualname__, None) is value
             if module is not None and is_top_level and (file := _standalone_file(module)):
                 return self._import_from_file, (file, value.__qualname__)
+        elif isinstance(value, ModuleType) and type(value) is not ModuleType:  # cloudpickle rejects lazy modules.
+            return importlib.import_module, (value.__name__,)
         return super().reducer_override(value)
 
 

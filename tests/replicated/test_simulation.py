@@ -1,6 +1,7 @@
 """A replicated class runs in every kind of simulation, and a failure points to its method."""
 
 from functools import partial
+from types import ModuleType
 
 import pytest
 from hypothesis import Phase, settings
@@ -120,6 +121,11 @@ def local_class():
 def test_any_factory_is_replayed(machine):
     with pytest.raises(InvariantBroken, match="two processes differ"), Cluster.simulated(machine=machine) as cluster:
         cluster.send(Call(banks.ReadsYear.year, 0), within=5)
+
+
+def test_factory_that_uses_a_lazy_module_is_replayed(monkeypatch):
+    monkeypatch.setattr(banks, "__class__", type("LazyModule", (ModuleType,), {}))
+    test_any_factory_is_replayed(lambda: banks.ReadsYear({"zoë": 1}))
 
 
 @pytest.mark.parametrize(
