@@ -1,5 +1,7 @@
 """A marker that configures another fixture than the test uses gets a warning."""
 
+import re
+
 import pytest
 
 pytest_plugins = ["pytester"]
@@ -20,10 +22,7 @@ VIRTUAL = "async def test_it(virtual_cluster): pass"
 )
 def test_ignored_marker(pytester, source, warnings):
     pytester.makepyfile(test_user=f"import pytest\n{source}")
-    recorder = pytester.inline_run(
-        "-p", "no:cacheprovider", "-p", "no:asyncio", "-p", "no:schemathesis", "-W", "default"
-    )
-    recorder.assertoutcome(passed=1)
-    caught = [call.warning_message for call in recorder.getcalls("pytest_warning_recorded")]
-    files = [each.filename for each in caught if "marker" in str(each.message)]
-    assert files == ["test_user.py"] * warnings
+    # A run in this process would unload the modules that its plugins import, which breaks later process pools.
+    result = pytester.runpytest_subprocess("--disable-plugin-autoload", "-p", "raftsim.pytest_plugin", "-W", "default")
+    result.assert_outcomes(passed=1)
+    assert re.findall(r"(\w+\.py):\d+: \w+Warning: .*marker", result.stdout.str()) == ["test_user.py"] * warnings

@@ -21,7 +21,7 @@ from tests.products.saved import scenario_of
 def test_plan_is_not_safe_while_gossip_is_blocked(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     model = tmp_path / "model.yaml"
     model.write_text(scenario_of(merge([describe_cluster(diagnose(recorded("nomad.gossip-blocked.full")))])))
-    main(["plan", "-json", "-seeds=1", "-do=stop leader", str(model)])
+    assert main(["plan", "-json", "-seeds=1", "-do=stop leader", str(model)]) == 3
     assert json.loads(capsys.readouterr().out)["outcome"] == "unknown"
 
 
