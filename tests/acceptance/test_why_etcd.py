@@ -59,6 +59,10 @@ def test_single_member_failure(fault: str, leads: bool, start: Start, why: Why) 
     id = f"{cluster.status(broken)['header']['member_id']:x}"
     getattr(cluster, fault)(broken)
     text = why(cluster, asked)
+    if text.startswith("No leader"):  # After split votes, an election can take longer than `why` waits for it.
+        assert "quorum lost" not in text
+        cluster.await_leader(*(name for name in cluster.peers if name != broken))
+        text = why(cluster, asked)
     assert re.match(
         rf"Degraded: leader (?!{broken})e\d, 2/3 servers \w+, no fault tolerance\n\n{broken} is (down|paused)", text
     )
