@@ -80,6 +80,13 @@ def in_example() -> bool:
     return True
 
 
+def is_shrunk_example() -> bool:
+    """Return whether Hypothesis is running a failing example for the last time, with shrinking enabled."""
+    if not in_example() or hypothesis.Phase.shrink not in hypothesis.settings().phases:
+        return False
+    return getattr(hypothesis.control.current_build_context(), "is_final", False)
+
+
 def after_example(function: Callable[[], None]) -> bool:
     """Call `function` when the current example ends, and return whether that's possible."""
     if cleanup := _optional("hypothesis.control:cleanup"):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -21,7 +20,6 @@ from raftsim.base.tiers import PROTOCOL, Tier
 from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario import Head
 from raftsim.scenario.incomplete_machine import require_methods
-from raftsim.scenario.run_options import mutant_flag
 from raftsim.sim.disk import BYTES
 from raftsim.testing.client_traffic import open_session
 from raftsim.testing.cluster_settings import ClusterSettings, combined_head
@@ -52,11 +50,13 @@ from raftsim.testing.hypothesis_versions import (
     in_example,
     independent_examples,
     is_failure,
+    is_shrunk_example,
     lost_feature,
     require_minimum,
 )
 from raftsim.testing.plain_storms import generate_plain_storm
 from raftsim.testing.replica_invariants import require_not_false, watch_replicas
+from raftsim.testing.saved_failure import failed_check_of, replay_hint, shrink_in_place
 from raftsim.testing.storms import KEYS, PREFIX, StormScope, generate_storm
 from raftsim.testing.strategies import fault_steps, membership_changes
 from raftsim.testing.tested_cluster import Step, TestedCluster
@@ -342,23 +342,27 @@ class ClusterStateMachine(RuleBasedStateMachine):
             error = sys.exception()
             if error is not self._outer_error and is_failure(error):
                 self._coverage.add_example(is_idle=False)
-                self._save()
+                self._save(failed_check_of(error))
             if not in_example():
                 self.cluster.close()
 
-    def _save(self) -> None:
+    def _save(self, failed_check: str = "") -> None:
         """Save this example. Hypothesis runs the smallest one last, so it replaces the others."""
         path = Path(self.failure_directory) / f"{type(self).__name__}.yaml"
-        command = f"raftsim run {shlex.quote(str(path))} -seed={self.cluster.seed}{mutant_flag(self.mutant)}"
+        seed = self.cluster.seed
         assert self.cluster._recording is not None
         self.cluster._recording.allow_faults_without_effect()
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
-            self.cluster.save_scenario(path, f"To replay: {command}")
+            self.cluster.save_scenario(path, replay_hint(path, seed, self.mutant))
+            can_shrink = failed_check and is_shrunk_example()
+            new_seed = shrink_in_place(path, seed, self.mutant, failed_check) if can_shrink else None
         except (OSError, ValueError) as error:
             show(f"Can't save this example as a scenario: {error}")
         else:
-            show(f"To replay: {command}")
+            show(replay_hint(path, seed if new_seed is None else new_seed, self.mutant))
+            if new_seed is not None:
+                show(f"The scenario was shrunk further. It fails the {failed_check!r} check in fewer steps than these.")
             show("The scenario omits your Python assertions. If one failed, rerun this test or paste the steps above.")
 
 

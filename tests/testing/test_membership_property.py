@@ -63,9 +63,6 @@ def test_correct_servers_pass_1000_examples():
     ],
 )
 def test_mutant_shrinks_to_a_scenario_that_replays(mutant, invariant, tmp_path, monkeypatch, capsys):
-    # Hypothesis stops shrinking after five minutes, so the result would depend on the machine's speed. It documents
-    # this constant as the way to change that.
-    monkeypatch.setattr("hypothesis.internal.conjecture.engine.MAX_SHRINKING_SECONDS", 3600)
     monkeypatch.setattr(Orders, "mutant", mutant)
     with pytest.raises(Exception, match=invariant) as raised:
         run_examples(1000)
