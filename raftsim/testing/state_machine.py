@@ -56,7 +56,7 @@ from raftsim.testing.hypothesis_versions import (
 )
 from raftsim.testing.plain_storms import generate_plain_storm
 from raftsim.testing.replica_invariants import require_not_false, watch_replicas
-from raftsim.testing.saved_failure import failed_check_of, replay_hint, shrink_in_place
+from raftsim.testing.saved_failure import replay_hint, shrink_in_place, violated_invariant
 from raftsim.testing.storms import KEYS, PREFIX, StormScope, generate_storm
 from raftsim.testing.strategies import fault_steps, membership_changes
 from raftsim.testing.tested_cluster import Step, TestedCluster
@@ -342,27 +342,30 @@ class ClusterStateMachine(RuleBasedStateMachine):
             error = sys.exception()
             if error is not self._outer_error and is_failure(error):
                 self._coverage.add_example(is_idle=False)
-                self._save(failed_check_of(error))
+                self._save(violated_invariant(error))
             if not in_example():
                 self.cluster.close()
 
-    def _save(self, failed_check: str = "") -> None:
+    def _save(self, violated: str = "") -> None:
         """Save this example. Hypothesis runs the smallest one last, so it replaces the others."""
         path = Path(self.failure_directory) / f"{type(self).__name__}.yaml"
-        seed = self.cluster.seed
+        hint = replay_hint(path, self.cluster.seed, self.mutant)
         assert self.cluster._recording is not None
         self.cluster._recording.allow_faults_without_effect()
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
-            self.cluster.save_scenario(path, replay_hint(path, seed, self.mutant))
-            can_shrink = failed_check and is_shrunk_example()
-            new_seed = shrink_in_place(path, seed, self.mutant, failed_check) if can_shrink else None
+            self.cluster.save_scenario(path, hint)
         except (OSError, ValueError) as error:
             show(f"Can't save this example as a scenario: {error}")
-        else:
-            show(replay_hint(path, seed if new_seed is None else new_seed, self.mutant))
-            if new_seed is not None:
-                show(f"The scenario was shrunk further. It fails the {failed_check!r} check in fewer steps than these.")
+            return
+        try:
+            if violated and is_shrunk_example():
+                seed = shrink_in_place(path, self.cluster.seed, self.mutant, violated)
+                if seed is not None:
+                    hint = replay_hint(path, seed, self.mutant)
+                    show(f"# The scenario was shrunk further, so it violates {violated!r} in fewer steps than these.")
+        finally:  # Ctrl-C or a test's timeout leaves the original file.
+            show(hint)
             show("The scenario omits your Python assertions. If one failed, rerun this test or paste the steps above.")
 
 

@@ -10,7 +10,7 @@ from hypothesis.stateful import rule, run_state_machine_as_test
 
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import load
-from raftsim.testing import ClusterStateMachine
+from raftsim.testing import ClusterStateMachine, saved_failure
 from tests.depth import scaled
 
 pytestmark = pytest.mark.hypothesis
@@ -63,6 +63,7 @@ def test_correct_servers_pass_1000_examples():
     ],
 )
 def test_mutant_shrinks_to_a_scenario_that_replays(mutant, invariant, tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(saved_failure, "SHRINK_TIMEOUT_S", 1800)  # The result shouldn't depend on the machine's speed.
     monkeypatch.setattr(Orders, "mutant", mutant)
     with pytest.raises(Exception, match=invariant) as raised:
         run_examples(1000)

@@ -39,6 +39,7 @@ class Padded(ClusterStateMachine):
 @pytest.fixture(autouse=True)
 def work_in_tmp_path(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(saved_failure, "SHRINK_TIMEOUT_S", None)  # The machine may be busy.
 
 
 def fail(message, **options):
@@ -55,7 +56,9 @@ def assert_replays(notes, message, capsys):
 
 
 def test_long_scenario_is_shrunk(capsys):
+    Path("random.py").write_text("raise ImportError", "utf-8")  # A user's file must not hide a standard module.
     notes = fail("commit quorum")
+    Path("random.py").unlink()
     assert len(load(str(SAVED)).steps) <= 3
     assert any("shrunk further" in note for note in notes)
     assert_replays(notes, "commit quorum", capsys)
@@ -73,6 +76,22 @@ def test_scenario_is_kept_if_shrinking_times_out(monkeypatch, capsys):
     assert len(load(str(SAVED)).steps) > PADDING
     assert not any("shrunk further" in note for note in notes)
     assert_replays(notes, "commit quorum", capsys)
+
+
+def test_interrupted_shrink_still_shows_how_to_replay(monkeypatch, capsys):
+    def time_out(*_):
+        pytest.fail("Timeout")
+
+    monkeypatch.setattr("raftsim.testing.state_machine.shrink_in_place", time_out)
+    with pytest.raises(pytest.fail.Exception, match="Timeout") as raised:
+        run_state_machine_as_test(Padded, settings=settings(Padded.TestCase.settings, database=None))
+    assert_replays(raised.value.__notes__, "commit quorum", capsys)
+
+
+def test_scenario_is_kept_if_a_condition_fails(monkeypatch):
+    monkeypatch.setattr(Padded, "break_cluster", lambda self: self.cluster.check({"leader": "none"}))
+    fail("leader: none")
+    assert len(load(str(SAVED)).steps) > PADDING
 
 
 def test_scenario_is_kept_if_a_python_assertion_fails(monkeypatch):
