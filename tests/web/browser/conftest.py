@@ -35,6 +35,7 @@ PREFERENCES = {  # Firefox can't resolve names, so it reaches only the addresses
     "network.proxy.type": 0,
     "network.captive-portal-service.enabled": False,
     "security.fileuri.strict_origin_policy": True,  # as users have it; Playwright would switch it off
+    "ui.useOverlayScrollbars": 1,  # as on a phone, and in Playwright's Chromium, where they take no space
 }
 IS_FIREFOX = os.environ.get("RAFTSIM_FIREFOX") == "1"
 PYODIDE = Path(__file__).parents[1] / "node_modules" / "pyodide"  # the version that tests/web/package.json pins

@@ -110,6 +110,7 @@ async def select_and_compare_with_api(page: Page, servers: Servers, name: str) -
 async def test_removal_commits(page: Page, servers: Servers) -> None:
     await servers.do(isolate="n1")
     await page.keyboard.press("1")
+    await expect(page.get_by_role("button", name="Heal all links")).to_be_visible()  # This moves the other buttons.
     await page.get_by_role("button", name="Remove peer").click()
     await expect(page.locator("#change-response")).to_contain_text("200 OK")
     await expect(page.locator("body")).to_have_attribute("data-slowed", re.compile("Who has entry"))

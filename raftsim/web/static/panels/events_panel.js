@@ -147,7 +147,8 @@ class EventList {
     const rowOffsets = rows.map((row) => row.offsetTop - rows[0].offsetTop);
     const scrollTop = rowOffsets.find((rowOffset) => rowOffset >= Math.min(offset, maxOffset)) ?? offset;
     // The last rows rarely fill the list exactly, so it needs some blank space at the end to scroll that far.
-    this.list.style.setProperty("--end-space", `${scrollTop && Math.max(0, scrollTop - maxOffset)}px`);
+    // The offsets are rounded, which can hide up to two pixels.
+    this.list.style.setProperty("--end-space", `${scrollTop && Math.max(0, scrollTop - maxOffset + 2)}px`);
     this.list.scrollTop = scrollTop;
   }
 }

@@ -9,6 +9,7 @@ import { byId, setAttributes } from "../page/dom.js";
 import { setUrlValues, urlValue } from "../page/url_state.js";
 
 const wide = matchMedia("(min-width: 1081px)"); // as in styles/places.css
+wide.addEventListener("change", drawTabs);
 
 const buttons = () => /** @type {HTMLElement[]} */ ([...document.querySelectorAll(".tabs button")]);
 

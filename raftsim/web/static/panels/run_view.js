@@ -258,7 +258,6 @@ export class RunView {
     });
     on("even", "change", ({ target }) => this.player.draw(target.checked));
     addEventListener("resize", () => this.#changed(), { signal });
-    addEventListener("resize", drawTabs, { signal });
     matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.#changed(), { signal });
     this.timeline.beats = byId("beats").checked;
     if (byId("even").checked) this.player.draw(true);
