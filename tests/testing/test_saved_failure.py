@@ -42,8 +42,8 @@ def work_in_tmp_path(tmp_path, monkeypatch):
     monkeypatch.setattr(saved_failure, "SHRINK_TIMEOUT_S", None)  # The machine may be busy.
 
 
-def fail(message, **options):
-    with pytest.raises(Exception, match=message) as raised:
+def fail(message, error=Exception, **options):
+    with pytest.raises(error, match=message) as raised:
         run_state_machine_as_test(Padded, settings=settings(Padded.TestCase.settings, database=None, **options))
     return raised.value.__notes__
 
@@ -83,9 +83,7 @@ def test_interrupted_shrink_still_shows_how_to_replay(monkeypatch, capsys):
         pytest.fail("Timeout")
 
     monkeypatch.setattr("raftsim.testing.state_machine.shrink_in_place", time_out)
-    with pytest.raises(pytest.fail.Exception, match="Timeout") as raised:
-        run_state_machine_as_test(Padded, settings=settings(Padded.TestCase.settings, database=None))
-    assert_replays(raised.value.__notes__, "commit quorum", capsys)
+    assert_replays(fail("Timeout", pytest.fail.Exception), "commit quorum", capsys)
 
 
 def test_scenario_is_kept_if_a_condition_fails(monkeypatch):
