@@ -7,24 +7,26 @@ about: >
   random again, they quickly elect a leader.
 paper: "Raft section 9.3, Figure 16 (too little randomness leads to split votes); section 5.6 (timing requirement)"
 
-cluster: {nodes: 7, heartbeat: 100ms, election: [500ms, 1s], prevote: false}
-network: {delay: [80ms, 90ms]}
+# The delay is long because on a busy machine, the live servers' clocks can jump hundreds of milliseconds apart.
+cluster: {nodes: 7, heartbeat: 500ms, election: [2500ms, 5s], prevote: false}
+network: {delay: [400ms, 450ms]}
 
 steps:
   - run: 50ms
-  - clock: {node: all, jump: 2s}
+  - clock: {node: all, jump: 10s}
   - run: 50ms
     throughout: {leader: none}
-  - clock: {node: all, jump: 2s}
+  - clock: {node: all, jump: 10s}
   - run: 50ms
     throughout: {leader: none}
-  - clock: {node: all, jump: 2s}
+  - clock: {node: all, jump: 10s}
   - run: 50ms
     throughout: {leader: none}
   - check: {node: all, term: ">= 3"}
 
   - until: {leader: one, term: ">= 4"}
-    within: 20s
+    within: 100s
   - put: 10
+    within: 30s
 
 expect: {acked: present}

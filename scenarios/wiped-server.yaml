@@ -32,12 +32,10 @@ steps:
     throughout: {leader: none}
 
   # Once the server with the data is back, it's elected. It demotes the wiped server, then promotes it again once its
-  # new disk is up to date.
+  # new disk is up to date. Those are entries 14 and 15, and the state between them is too brief for a live run to see.
   - restart: memory
-  - until: {leader: one, voters: 2}
-    within: 20s
-  - until: {converged: true, voters: 3}
-    within: 20s
+  - until: {converged: true, voters: 3, committed: ">= 15"}
+    within: 40s
 
   # With the other follower down, the quorum now depends on the wiped server's vote.
   - crash: behind
