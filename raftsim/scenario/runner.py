@@ -99,9 +99,7 @@ async def run_in_context(
         report.verdict = UNREACHABLE
         report.problem = str(error)
     context.sum_up_elections()
-    report.histories = {
-        name: results.history() for name, results in context.server_groups.history.client_results.items()
-    }
+    report.histories = context.client_histories()
     if target.samples is not None and report.history_result is None:  # The history checkers only support variables.
         report.history_result = CheckResult(UNKNOWN, sum(map(len, report.histories.values())))
     for batch in context.batches:

@@ -150,9 +150,7 @@ async def _verify_variables(context: RunContext) -> None:
     writes = [operation for operation in context.requests.operations() if operation.function != "get"]
     for path in sorted({write.key for write in writes} - context.expected_values().keys()):
         await _read(context, path)
-    operations = context.requests.operations()
-    for results in history.client_results.values():
-        operations += results.history()
+    operations = context.requests.operations() + context.client_operations()
     operations.sort(key=lambda operation: operation.called)
     for period in periods(operations, history.restores, without_overwritten):
         result = _check_linearizable(context, period)
@@ -284,11 +282,7 @@ class Consumed:
 
 def _histories(context: RunContext) -> list[list[Operation]]:
     """Return the operations of all client groups, split into `periods`. Raises Ended if there are no operations."""
-    client_results = context.server_groups.history.client_results.values()
-    operations = sorted(
-        (operation for results in client_results for operation in results.history()),
-        key=lambda operation: operation.called,
-    )
+    operations = context.client_operations()
     if not operations:
         raise Ended(INVALID, "no history to check: the clients haven't run any operations")
     return list(periods(operations, context.server_groups.history.restores))

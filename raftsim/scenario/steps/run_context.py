@@ -6,10 +6,12 @@ import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
+from itertools import chain
 from math import inf
 from random import Random
 from typing import Final
 
+from raftsim.check import Operation
 from raftsim.faults.fault import AnyFault
 from raftsim.faults.kinds.clocks import ClockFault
 from raftsim.faults.kinds.disks import CorruptLog, MisdirectWrite, SkipSyncs
@@ -24,6 +26,7 @@ from raftsim.scenario.model.client_results import ClientGroupResults
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.direct_writes import DirectWrite
 from raftsim.scenario.model.effect_monitor import EffectMonitor, Watch
+from raftsim.scenario.model.history_periods import observable
 from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
 from raftsim.scenario.model.operator_calls import Call, change_members
 from raftsim.scenario.model.request_history import RequestHistory
@@ -140,6 +143,20 @@ class RunContext:
         text = f"{verb} {value} = {subject}"
         self.sum_up_elections()
         self._on_output(Line(self.target.now(), text, self.report.line, verb=verb, servers=servers, subject=subject))
+
+    def client_histories(self) -> dict[str, list[Operation]]:
+        """Return each client group's operations up to now."""
+        now = self.target.now()
+        histories = {name: group.history() for name, group in self.server_groups.history.client_results.items()}
+        if not self.is_live:
+            return histories
+        # Live clients keep running in their own thread. Without a common cutoff, an operation could return in the
+        # middle of a check, and one group could read a value that another group's history doesn't have yet.
+        return {name: observable(history, now, now) for name, history in histories.items()}
+
+    def client_operations(self) -> list[Operation]:
+        """Return the operations of all client groups up to now, sorted by call time."""
+        return sorted(chain.from_iterable(self.client_histories().values()), key=lambda operation: operation.called)
 
     def sum_up_elections(self) -> None:
         """Report how many elections were omitted from the output since the last line."""
