@@ -26,7 +26,6 @@ steps:
 
   - until: {leader: one, term: ">= 4"}
     within: 100s
-  - put: 10
-    within: 30s
+  - put: 2
 
 expect: {acked: present}

@@ -8,7 +8,8 @@ about: >
   two of the four votes, including its own. That term has no leader.
 paper: "Raft section 5.2 (split votes, and how randomized timeouts resolve them)"
 
-cluster: {nodes: 4, heartbeat: 100ms, election: [500ms, 1s], prevote: false}
+# The timeout is long because on a busy machine, live servers can need a second for the steps of the first term.
+cluster: {nodes: 4, heartbeat: 500ms, election: [2500ms, 5s], prevote: false}
 
 steps:
   - run: 50ms
@@ -17,8 +18,8 @@ steps:
     as: late-one
   - hold: {kind: vote, from: n2, to: [n1, n3], term: 1}
     as: late-two
-  - clock: {node: n1, jump: 2s}
-  - clock: {node: n2, jump: 2s}
+  - clock: {node: n1, jump: 10s}
+  - clock: {node: n2, jump: 10s}
   - until: {held: {late-one: 2, late-two: 2}}
     within: 100ms
   - run: 20ms
@@ -29,7 +30,7 @@ steps:
   - check: {node: all, term: 1}
 
   - until: {leader: one, term: ">= 2"}
-    within: 10s
+    within: 50s
   - put: 10
 
 expect: {acked: present}
