@@ -152,7 +152,7 @@ class LiveClientRun:
 
     @property
     def idle(self) -> bool:
-        return self._clients.idle
+        return self._live_clients.call(lambda: self._clients.idle)
 
     def stop(self) -> None:
         self._clients.stop()

@@ -29,8 +29,7 @@ def check_requests(context: RunContext) -> None:
         check_hash_seeds(context)
         return  # The simulator has already compared a custom state machine's responses with a reference machine's.
     run_history = context.server_groups.history
-    clients = run_history.client_results.values()
-    history = checkable_history(context.requests, (operation for group in clients for operation in group.history()))
+    history = checkable_history(context.requests, context.client_operations())
     # Any program can connect to live servers.
     has_other_writer = context.has_outside_input() or (context.is_live and has_unexplained_value(history))
     is_incomplete = has_other_writer or context.requests.may_lack_writes()
