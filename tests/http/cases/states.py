@@ -8,6 +8,7 @@ from pathlib import Path
 from threading import Lock
 from typing import Any, Final
 
+from raftsim.local_cluster.catching_up import await_caught_up
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
 from tests.http.cases.match import Mismatch, expect
@@ -207,6 +208,9 @@ def _without_leader(states: States, dialect: int) -> World:
     world = states.start(3, dialect)
     leader = world.leader().name
     others = [node.name for node in world.cluster.plan.nodes if node.name != leader]
+    # A healthy follower may still be catching up after its join, and then it would refuse stale reads forever.
+    until(lambda: world.read("/.well-known/jwks.json")["keys"], "the leader has created the root key")
+    await_caught_up(world.cluster, others[0])
     world.kill(leader, others[1])
     until(lambda: world.read("/v1/status/leader?stale", to="any") == "", "the leader is forgotten")
     return world
