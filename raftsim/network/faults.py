@@ -8,7 +8,6 @@ which is shared by all processes on a machine, so a server can be restarted with
 from __future__ import annotations
 
 import errno
-import time
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final
@@ -17,6 +16,7 @@ from raftsim.network.clock import FaultyClock
 from raftsim.network.disk_faults import DiskFaults
 from raftsim.network.leadership_log import LeadershipLog
 from raftsim.network.link_faults import Hold, LinkFaults
+from raftsim.network.slow_applies import SlowApplies
 from raftsim.raft.messages import Message
 from raftsim.server.faults import fault_json
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
@@ -42,10 +42,9 @@ class Faults:
         self.links = LinkFaults()
         self.disk = DiskFaults()
         self.clock = FaultyClock()
-        self.acts: Final[dict[str, Callable[[Any], None]]] = {APPLY: self._applied, DELIVER: self._delivered}
+        self.applies = SlowApplies()
+        self.acts: Final[dict[str, Callable[[Any], None]]] = {APPLY: self.applies.applied, DELIVER: self._delivered}
         self.leadership_log: LeadershipLog | None = None
-        self._apply_s = 0.0
-        self._slow_applies = 0
         self._messages = 0
         self._sections: dict[str, Any] = {}
 
@@ -79,7 +78,7 @@ class Faults:
                 for name, hold in self.links.holds.items()
             },
             "disk": {fault: count for fault, count in sorted(self.disk.effect_count.items()) if count},
-            "applied_slowly": self._slow_applies,
+            "applied_slowly": self.applies.count,
             "messages": self._messages,
         }
 
@@ -170,19 +169,9 @@ class Faults:
         return lambda: self.clock.set(model)
 
     def _apply(self, value: Any) -> PendingChange:
-        seconds = expect_number(value, MAX_APPLY_S)
-
-        def apply() -> None:
-            self._apply_s = seconds
-
-        return apply
+        return partial(self.applies.set_delay, expect_number(value, MAX_APPLY_S))
 
     # Event handlers
-
-    def _applied(self, _subject: object) -> None:
-        if self._apply_s:
-            self._slow_applies += 1
-            time.sleep(self._apply_s)  # Block the turn, as a slow state machine would.
 
     def _delivered(self, message: object) -> None:
         if isinstance(message, Message):
