@@ -278,6 +278,8 @@ class _Planner:
 
     def _last_resort(self) -> Iterator[Step]:
         survivor, presences = self._quorum.survivor, {replica.presence for replica in self._unknown}
+        if survivor.process and survivor.process.lacks_files:  # A recovery would stop the only copy.
+            return
         if presences.isdisjoint(_RUNNING):
             evidence = f"you can't bring back {names(self._unknown, 'or')} with its data"
         elif Presence.PAUSED not in presences and any(finding.cause is Cause.DATA for finding in self._findings):

@@ -173,6 +173,15 @@ def test_only_copy_without_files_is_backed_up_before_it_stops(site: LiveSite) ->
     repair(site)
 
 
+def test_server_without_files_is_never_recovered_with_peers_json(site: LiveSite) -> None:
+    site.start(2)
+    assert site.raftsim("cluster node slow n1 -apply=1ms").code == 0  # Clearing this fault also resumes n2.
+    site.node("pause", "n2")
+    site.delete_data("n1", "n2")
+    wait_until(lambda: site.why()["Verdict"].startswith("No leader"))
+    assert not [step for part in site.why()["Repair"].values() for step in part if "peers.json" in step["Description"]]
+
+
 def test_files_that_keep_servers_from_starting_are_moved_aside(site: LiveSite) -> None:
     site.start()
     site.raftsim("cluster stop")
