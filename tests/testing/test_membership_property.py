@@ -53,24 +53,21 @@ def test_correct_servers_pass_1000_examples():
 @pytest.mark.soak
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize(
-    ("mutant", "invariant"),
-    [
-        ("removed-leader-counts-itself", "commit quorum"),
-        ("two-changes", "configuration safety"),
-        ("joint-commit-by-one-half", "commit quorum"),
-        ("learners-count", "commit quorum"),
-        ("early-change", "configuration safety"),
-    ],
+    "mutant",
+    ["removed-leader-counts-itself", "two-changes", "joint-commit-by-one-half", "learners-count", "early-change"],
 )
-def test_mutant_shrinks_to_a_scenario_that_replays(mutant, invariant, tmp_path, monkeypatch, capsys):
+def test_mutant_shrinks_to_a_scenario_that_replays(mutant, tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(saved_failure, "SHRINK_TIMEOUT_S", 1800)  # The result shouldn't depend on the machine's speed.
     monkeypatch.setattr(Orders, "mutant", mutant)
     with pytest.raises(Exception, match=r", at \d") as raised:
         run_examples(1000)
-    # A check of the leader's rules can fire before the mutant does any harm.
-    violated = raised.value.violation.invariant
-    assert violated in (invariant, "leader rules")
+    violated = f"invariant {raised.value.violation.invariant}"
     assert len(load(str(tmp_path / "Orders.yaml")).steps) <= 12
     (note,) = (note for note in raised.value.__notes__ if note.startswith("To replay: "))
-    assert main(shlex.split(note.removeprefix("To replay: raftsim "))) == 1
+    arguments = shlex.split(note.removeprefix("To replay: raftsim "))
+    assert main(arguments) == 1
     assert violated in capsys.readouterr().out
+    # Which check fires first depends on the examples, so only correct servers can show that the mutant is to blame.
+    arguments.remove(f"-mutant={mutant}")
+    main(arguments)
+    assert "invariant" not in capsys.readouterr().out
