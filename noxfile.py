@@ -19,6 +19,7 @@ import nox
 nox.options.default_venv_backend = "uv|venv"
 
 PYTHONS = nox.project.python_versions(nox.project.load_toml("pyproject.toml"))
+PYODIDE_PYTHON = "3.14"  # the version that runs the simulator on a static site
 
 # Each of these markers has a session that runs its tests, even those that are also marked `integration` or `soak`.
 SPECIAL_NEEDS = "(browser or compiled or downloads or go or netns or products or tlc)"
@@ -204,7 +205,7 @@ def go(session: nox.Session) -> None:
 def downloads(session: nox.Session) -> None:
     """Test the README's installation commands, PySyncObj, and determinism across Python versions."""
     install_project(session, "dev")
-    install_programs(session, *(f"python{version}" for version in PYTHONS))
+    install_programs(session, *(f"python{version}" for version in (PYODIDE_PYTHON, *PYTHONS)))
     run_pytest(session, "-m", "downloads and not go")
 
 
@@ -262,7 +263,7 @@ def exhaustive(session: nox.Session) -> None:
 def install_project(session: nox.Session, *groups: str) -> None:
     """Install raftsim and the locked versions of some dependency groups, with a separate state directory."""
     session.env["RAFTSIM_HOME"] = str(Path(session.virtualenv.location, "state"))
-    session.install("pip>=25.1")  # the first version with --group
+    session.install("pip")  # uv doesn't put it in an environment
     session.install("-e", ".", *(f"--group={group}" for group in groups), "-c", "constraints.txt")
 
 

@@ -10,9 +10,6 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-# httpx's first async request would import this, which parses Python source. In Python 3.11, the parser can fail if a
-# server's thread formats a traceback at the same time.
-import anyio.abc  # noqa: F401
 import pytest
 
 from raftsim.base import system

@@ -11,13 +11,16 @@ from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 
-SUPPORTED = ("3.11", "3.12", "3.13", "3.14")
+from raftsim.virtual.cpython_internals import CHECKED_VERSIONS
+
+PYODIDE = "3.14"  # the version that runs the simulator on a static site
+SUPPORTED = (PYODIDE, *CHECKED_VERSIONS)
 ROOT = Path(__file__).parents[1]
 
 
 @cache
 def others() -> dict[str, str]:
-    """Map each version, such as "3.13", to its interpreter's path, omitting the running version."""
+    """Map each version, such as "3.14", to its interpreter's path, omitting the running version."""
     here = ".".join(map(str, sys.version_info[:2]))
     found = {version: next(filter(None, map(_works, _places(version))), None) for version in SUPPORTED}
     return {version: path for version, path in found.items() if path is not None and version != here}

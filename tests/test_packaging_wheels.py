@@ -26,9 +26,8 @@ from tests.test_packaging import CONSTRAINTS, PROJECT, ROOT
 pytestmark = pytest.mark.downloads
 
 PYTHONS = re.findall(r"Python :: (3\.\d+)", "\n".join(PROJECT["project"]["classifiers"]))
-NEXT_PYTHON = "3.15"
 OLDEST_GLIBC_MINOR = 28
-DARWIN_RELEASES = {13: "22.6.0", 14: "23.6.0", 15: "24.6.0", 26: "25.2.0"}
+DARWIN_RELEASES = {15: "24.6.0", 26: "25.2.0"}
 
 
 @dataclass(frozen=True)
@@ -92,7 +91,7 @@ TARGETS = [
         for machine in ("arm64", "x86_64")
         for python in PYTHONS
     ),
-    *(linux(machine, python) for machine in ("x86_64", "aarch64") for python in (*PYTHONS, NEXT_PYTHON)),
+    *(linux(machine, python) for machine in ("x86_64", "aarch64") for python in PYTHONS),
     *(windows(machine, python) for machine in ("AMD64", "ARM64") for python in PYTHONS),
 ]
 each_target = pytest.mark.parametrize("target", TARGETS, ids=lambda target: f"{target.name}-{target.python}")

@@ -17,7 +17,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        python: ["3.11", "3.12", "3.13", "3.14"]
+        python: ["3.15"]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:
@@ -34,7 +34,6 @@ jobs:
           RAFTSIM_PREREQUISITES: required
           RAFTSIM_TEST_DEPTH: ci
         run: |
-          python -m pip install 'pip>=25.1'
           python -m pip install -e . --group test -c constraints.txt
           python -m tests.isolation pytest --suite=all
 
@@ -62,7 +61,7 @@ jobs:
         session: ${{ fromJSON(needs.list-sessions.outputs.sessions) }}
     runs-on: ubuntu-latest
     container:
-      image: python:3.11-bookworm  # Chromium and etcd come from Debian.
+      image: python:3.15-bookworm  # Chromium and etcd come from Debian.
       # Tests create namespaces, listen on ::1, and need an init process to reap killed servers.
       options: --init --privileged --sysctl net.ipv6.conf.all.disable_ipv6=0
     steps:
@@ -72,7 +71,11 @@ jobs:
       - run: git config --system --add safe.directory '*'
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
+      - if: matrix.session == 'go'
+        uses: actions/setup-go@v5
+        with:
+          go-version: "1.27"
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

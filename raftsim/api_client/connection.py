@@ -40,7 +40,7 @@ class Connection:
         self._http = HTTPConnection(first_hop.host, first_hop.port)
         self._http.response_class = cast("type[HTTPResponse]", partial(_Response, deadline))
         if server.proxy and server.tls:
-            # Early releases of Python 3.11 neither encode the host nor send a Host header.
+            # The default Host header would omit the brackets around an IPv6 address.
             host = f"[{server.host}]" if ":" in server.host else server.host.encode("idna").decode()
             self._http.set_tunnel(host, server.port, {"Host": f"{host}:{server.port}", **server.proxy.headers})
         elif server.proxy:

@@ -80,7 +80,7 @@ class BackgroundWork:
 
     async def request(self, request: Request) -> Outcome:
         """Send `request` to the node and return the outcome."""
-        outcome, on_outcome = first_result(asyncio.get_running_loop())
+        outcome, on_outcome = first_result()
         self._agent.client_request(request, on_outcome)
         return await outcome
 

@@ -14,7 +14,7 @@ async def send_once(request: aiohttp.ClientRequest, handler: aiohttp.ClientHandl
     except (aiohttp.ClientOSError, aiohttp.ServerDisconnectedError) as error:
         raise aiohttp.ClientConnectionError(str(error)) from error
     except AttributeError as error:
-        # On Python 3.12 and later, aiohttp reads from a released connection if an upload fails immediately.
+        # aiohttp reads from a released connection if an upload fails immediately.
         if (error.obj, error.name) != (None, "read"):
             raise
         raise aiohttp.ClientConnectionError("the connection broke before the upload") from error

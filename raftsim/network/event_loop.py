@@ -27,12 +27,9 @@ def run(main: Coroutine[Any, Any, T]) -> T:
         return runner.run(main)
 
 
-def first_result(loop: asyncio.AbstractEventLoop) -> tuple[asyncio.Future[Outcome], Callable[[Outcome], None]]:
-    """Return a future and a callback that resolves it. The callback is a no-op once the future is done or canceled.
-
-    The caller passes the running loop, because looking it up takes a system call in Python 3.11.
-    """
-    future: asyncio.Future[Outcome] = loop.create_future()
+def first_result() -> tuple[asyncio.Future[Outcome], Callable[[Outcome], None]]:
+    """Return a future and a callback that resolves it. The callback is a no-op once the future is done or canceled."""
+    future: asyncio.Future[Outcome] = asyncio.get_running_loop().create_future()
 
     def set_result(outcome: Outcome) -> None:
         if not future.done():

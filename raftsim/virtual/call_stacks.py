@@ -107,6 +107,6 @@ def is_debugger_calling() -> bool:
 
 
 def _is_debugger_attached() -> bool:
-    if sys.version_info >= (3, 12) and sys.monitoring.get_tool(sys.monitoring.DEBUGGER_ID):
+    if sys.monitoring.get_tool(sys.monitoring.DEBUGGER_ID):
         return True
     return "pydevd" in sys.modules or type(sys.gettrace()) is MethodType

@@ -15,7 +15,7 @@ from types import FrameType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
 from raftsim.virtual.call_stacks import callers
-from raftsim.virtual.cpython_internals import class_namespace, local_variables
+from raftsim.virtual.cpython_internals import class_namespace
 
 _CALLERS_CHECKED: Final = 3
 _DEPTH: Final = 4  # references to follow from a variable
@@ -55,7 +55,7 @@ class ClockCallers:
         global_names = [name for name in frame.f_code.co_names if name in frame.f_globals]
         self._lookups += [partial(frame.f_globals.get, name) for name in global_names]
         values = {name: frame.f_globals[name] for name in global_names}
-        for name, value in local_variables(frame).items():
+        for name, value in frame.f_locals.items():
             values[name] = value
             try:
                 self._lookups.append(weakref.ref(value))

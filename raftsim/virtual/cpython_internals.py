@@ -10,7 +10,6 @@ import asyncio
 import concurrent.futures.thread
 import datetime as dt
 import gc
-import inspect
 import platform
 import queue
 import socket
@@ -28,10 +27,9 @@ from functools import cache
 from heapq import heappop, heappush
 from itertools import count
 from math import inf
-from types import FrameType
 from typing import Any, Final
 
-CHECKED_VERSIONS: Final = ("3.11", "3.12", "3.13", "3.14")
+CHECKED_VERSIONS: Final = ("3.15",)
 
 RLOCK_REACQUIRE: Final = "_acquire_restore"  # the RLock method that `Condition.wait` calls when it wakes up
 BIND_TO_LOOP: Final = "_get_loop"  # the method that ties an asyncio lock or queue to the first loop that waits on it
@@ -47,19 +45,6 @@ def class_namespace(cls: type) -> dict[str, Any]:
     """Return the dictionary behind a class's read-only `__dict__`."""
     namespace: dict[str, Any] = gc.get_referents(type.__getattribute__(cls, "__dict__"))[0]
     return namespace
-
-
-def local_variables(frame: FrameType) -> dict[str, Any]:
-    """Return a running function's variables without extending their lifetimes.
-
-    Before Python 3.13, `f_locals` is a snapshot that the frame keeps. `locals` and `vars` return the same dictionary.
-    """
-    snapshot = frame.f_locals
-    variables = dict(snapshot)
-    is_function = frame.f_code.co_flags & inspect.CO_OPTIMIZED
-    if sys.version_info < (3, 13) and is_function and {"locals", "vars", "exec"}.isdisjoint(frame.f_code.co_names):
-        snapshot.clear()
-    return variables
 
 
 def set_class_attribute(cls: type, name: str, value: object) -> None:
@@ -108,8 +93,7 @@ def objects_newer_than(marker: object) -> list[object] | None:
 def outside_running_loop() -> Iterator[None]:
     """Suspend this thread's running event loop and current task, so that another loop can run.
 
-    Since Python 3.14, asyncio tracks the current task per thread instead of per loop. The other loop can't run its
-    tasks until we leave the current task.
+    asyncio tracks the current task per thread, so the other loop can't run its tasks until we leave that task.
     """
     loop = asyncio._get_running_loop()
     if loop is None:
@@ -259,10 +243,6 @@ class SocketWithoutFile(socket.socket):
 # Threads
 
 
-def owns_rlock(lock: Any) -> bool:
-    return bool(lock._is_owned())
-
-
 def condition_lookups() -> dict[str, property]:
     """Return properties that make every Condition look up its lock's blocking methods, instead of using stored ones."""
 
@@ -317,7 +297,7 @@ def raise_in_thread(thread_id: int, error: type[BaseException]) -> None:
 @contextmanager
 def fresh_uuid_timestamps() -> Iterator[None]:
     """Hide the last timestamps that `uuid` used. It never goes back in time, so it would ignore the virtual clock."""
-    previous = {name: vars(uuid)[name] for name in _UUID_TIMESTAMPS if name in vars(uuid)}
+    previous = {name: vars(uuid)[name] for name in _UUID_TIMESTAMPS}
     vars(uuid).update(dict.fromkeys(previous))
     try:
         yield
@@ -403,7 +383,7 @@ _PROBES: Final[dict[str, Callable[[], bool]]] = {
     "step event loops": _can_step_event_loops,
     "reuse asyncio locks": lambda: _has(asyncio.Lock(), BIND_TO_LOOP, "_loop"),
     "simulate sockets": lambda: _has(socket.socket, "_io_refs", "_closed", "_real_close"),
-    "simulate locks": lambda: _has(threading.RLock(), RLOCK_REACQUIRE, "_is_owned"),
+    "simulate locks": lambda: _has(threading.RLock(), RLOCK_REACQUIRE),
     "simulate conditions": lambda: _has(threading.Condition(), "_lock", RLOCK_REACQUIRE),
     "simulate threads": lambda: _has(threading.current_thread(), "_daemonic"),
     "simulate thread pools": lambda: (
@@ -419,7 +399,7 @@ def check_interpreter() -> None:
         unsupported = RuntimeError(
             f"virtual time doesn't support {platform.python_implementation()} {platform.python_version()}, because "
             f"raftsim can't {ability} there. Upgrade raftsim, or use a standard build of CPython "
-            f"{CHECKED_VERSIONS[0]} to {CHECKED_VERSIONS[-1]}."
+            f"{' or '.join(CHECKED_VERSIONS)}."
         )
         try:
             is_able = probe()

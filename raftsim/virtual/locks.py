@@ -9,11 +9,9 @@ import _thread
 import queue
 import threading
 from collections.abc import Callable
-from functools import partial
 from typing import Any, Final
 from weakref import WeakKeyDictionary
 
-from raftsim.virtual.cpython_internals import owns_rlock
 from raftsim.virtual.isolation import note_outside_thread
 from raftsim.virtual.threads import can_wait, wait
 
@@ -62,23 +60,13 @@ class Locks:
             if real(lock, timeout=OUTSIDE_HOLDER_S if timeout < 0 else min(timeout, OUTSIDE_HOLDER_S)):
                 return True
             self._is_shared[lock] = False
-        return wait(partial(_is_free, lock), None if timeout < 0 else timeout) and real(lock)
+        return wait(lambda: not lock.locked(), None if timeout < 0 else timeout) and real(lock)
 
     def reacquire(self, real: Callable[[Any, object], None], lock: Any, state: object) -> None:
         """Restore an RLock's recursion level at the end of `Condition.wait`."""
         self.acquire(lock)
         lock.release()
         real(lock, state)
-
-
-def _is_free(lock: Any) -> bool:
-    if isinstance(lock, _thread.LockType):
-        return not lock.locked()
-    # RLock has no `locked` before Python 3.14. The scheduler's thread evaluates this, and may be the owner itself.
-    if owns_rlock(lock) or not _ACQUIRE_RLOCK(lock, blocking=False):
-        return False
-    lock.release()
-    return True
 
 
 def get_item(items: queue.SimpleQueue[object], block: bool = True, timeout: float | None = None) -> object:

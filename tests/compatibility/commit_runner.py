@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from tests.compatibility.releases import REPOSITORY, archive_of
-from tests.compatibility.stored import COMMIT_INPUTS, STORED_HTTP_PORT, extract
+from tests.compatibility.stored import COMMIT_INPUTS, STORED_HTTP_PORT
 
 PORT_OPTIONS = (f"-http-port={STORED_HTTP_PORT}", f"-rpc-port={STORED_HTTP_PORT + 1}")
 SWAP_STATE = "raftsim.server.storage.quorum_recovery._swap_state"  # where a recovery starts to replace the log
@@ -46,7 +46,7 @@ class CommitRunner:
 
     def check_out(self) -> None:
         with archive_of(self._commit) as source:
-            extract(source, self.source)
+            source.extractall(self.source)
         for scenario in COMMIT_INPUTS.glob("*.yaml"):
             shutil.copy(scenario, self.work)
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.compatibility.stored import HERE, extract
+from tests.compatibility.stored import HERE
 
 REPOSITORY = HERE.parents[1]
 RELEASE_COMMITS = ("d331539", "693641c2", "f72e7d9f", "71616699", "26c18acb", "dee8deda", "2bd6d195")  # oldest first
@@ -37,7 +37,7 @@ def source_of(commit: str, directory: Path, paths: tuple[str, ...] = ("raftsim",
     """Extract the source of an earlier release, which runs with the dependencies of this one."""
     try:
         with archive_of(commit, *paths) as archive:
-            extract(archive, directory)
+            archive.extractall(directory)
     except NoHistory as error:
         pytest.skip(str(error))
     return directory

@@ -71,17 +71,10 @@ def records_of(trace: Path) -> list[Record]:
         return list(reader)
 
 
-def extract(archive: tarfile.TarFile, directory: Path) -> None:
-    """Extract a trusted archive, with the data filter where it exists (Python 3.11.4 and later)."""
-    if hasattr(tarfile, "data_filter"):
-        archive.extraction_filter = tarfile.data_filter
-    archive.extractall(directory)
-
-
 def unpack_home(release: Path, directory: Path) -> Path:
     """Unpack a release's state directory (RAFTSIM_HOME), and update the paths in its files."""
     with tarfile.open(release / "home.tar.xz") as archive:
-        extract(archive, directory)
+        archive.extractall(directory)
     home = directory / "home"
     for path in home.rglob("*.json"):
         path.write_text(path.read_text().replace("HOME", str(home)))

@@ -6,7 +6,6 @@ import asyncio
 import random
 from collections.abc import AsyncGenerator, Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from http import HTTPStatus
 from typing import Any
 
 from raftsim.http.server_interface import AclInfo, ApiSettings, OtherRegion
@@ -18,7 +17,7 @@ from raftsim.server.requests import OK, REFUSED, STOPPED, UNKNOWN, Outcome, Requ
 from raftsim.trace.server_event_buffer import ServerEventBuffer
 from tests.network.helpers import FakeTap
 
-TOO_LARGE = f"HTTP/1.1 413 {HTTPStatus(413).phrase}"  # which differs since Python 3.13
+TOO_LARGE = "HTTP/1.1 413 Content Too Large"
 PATIENCE_S = 60  # longer than any step of these tests takes on a busy machine
 NOW_NS = 1_767_323_045_000_000_000
 SETTINGS = ApiSettings(dev_mode=False, bootstrap_expect=1, prometheus_metrics=False, ui_enabled=True)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import sys
 
 import pytest
@@ -17,7 +16,7 @@ def test_uvloop_is_optional(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def test_later_outcomes_are_ignored() -> None:
-    future, complete = first_result(asyncio.get_running_loop())
+    future, complete = first_result()
     complete(Outcome(OK))
     complete(Outcome(UNKNOWN))
     assert future.result() == Outcome(OK)

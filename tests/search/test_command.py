@@ -12,7 +12,7 @@ from tests.search.runner import Search
 from tests.search.searches import SEARCHES
 from tests.search.state import Record, State
 
-# xdist's workers have threads, so Python 3.12 and later warn when the pool forks.
+# xdist's workers have threads, so Python warns when the pool forks.
 pytestmark = pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 
 

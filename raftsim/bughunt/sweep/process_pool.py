@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from itertools import islice
 from typing import Any, Final
 
-from raftsim.base.worker_pool import WorkerPool, processes
+from raftsim.base.worker_pool import processes
 from raftsim.bughunt.sweep.seed_result import Result
 from raftsim.bughunt.sweep.subjects import Runnable, run_seeds
 
@@ -69,11 +69,6 @@ def distribute_seeds(
             if future.done() and not future.cancelled() and future.exception() is None:
                 for result in future.result():
                     on_result(result)
-        raise
-    except KeyboardInterrupt:
-        # The pool is about to kill its workers, and Python 3.11 then prints a traceback for any canceled job.
-        if isinstance(executor, WorkerPool):
-            pending.clear()
         raise
     finally:
         for future in pending:

@@ -76,7 +76,7 @@ class _Seeds(click.IntRange):
 )
 @click.argument("file", metavar="[FILE[:CLASS]]", required=False)
 @option("exec", value="COMMAND", dest="program", help="Test a program that communicates using lines of JSON.")
-@option("lab", value="DIR", help="Test an unmodified solution to the MIT 6.5840 (6.824) Raft lab. Requires Go 1.25.")
+@option("lab", value="DIR", help="Test an unmodified solution to the MIT 6.5840 (6.824) Raft lab. Requires Go 1.27.")
 @option(
     "library",
     value="NAME",

@@ -13,12 +13,9 @@ from typing import Final
 
 from raftsim.grader.loading.implementation import BadImplementation
 
-GO: Final = (1, 25)
+GO: Final = (1, 27)
 GO_VERSION: Final = ".".join(map(str, GO))
-INSTALL_GO: Final = (
-    "Install Go {0} from go.dev/dl or with 'conda install -c conda-forge go={0}', and put it first on your PATH."
-)
-GET_GO: Final = INSTALL_GO.format(GO_VERSION)
+GET_GO: Final = f"Install Go {GO_VERSION} from go.dev/dl, and put it first on your PATH."
 
 GO_SOURCES: Final = Path(__file__).parents[1] / "go"
 # `go/*.go` replaces this standard library package, so that the code doesn't need a module and can import
@@ -59,9 +56,7 @@ def find_go() -> tuple[Path, str]:
         raise BadImplementation(f"-lab needs Go to build the solution, but the 'go' command wasn't found. {GET_GO}")
     goroot, version = installed_go()
     if not is_new_enough(version):
-        raise BadImplementation(
-            f"-lab needs the virtual time support in Go 1.25, which {version} doesn't have. {GET_GO}"
-        )
+        raise BadImplementation(f"-lab needs Go {GO_VERSION} or later, but found {version}. {GET_GO}")
     return goroot, version
 
 

@@ -46,13 +46,11 @@ class GoAdapter:
       `//go:build`. Unlike a version number, this also works for commits and forks.
     - `has_goroutines` builds with the seeded runtime from `lab/toolchain.py`, and with `synctest.go` as the package
       `testing/synctest`. Each incarnation of a server then gets a new process.
-    - `recommended_go` is the Go version that the latest release needs, if raftsim's minimum is too old.
     """
 
     modules: tuple[GoModule, ...]
     tags: Mapping[str, str] = field(default_factory=dict)
     has_goroutines: bool = False
-    recommended_go: str = ""
 
 
 @dataclass(frozen=True, slots=True)

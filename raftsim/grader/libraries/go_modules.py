@@ -35,7 +35,7 @@ _NEWER_GO: Final = re.compile(r"requires go >= ([\d.]+)")
 
 def resolve(library: Library, adapter: GoAdapter, version: str) -> PinnedLibrary:
     """Return the exact version and the module for a release, a commit, a branch, or `LATEST`."""
-    _find_go(library, adapter)
+    _find_go(library)
     query = f"v{version}" if release_order(version) and not version.startswith("v") else version
     modules = [module for module in adapter.modules if module.releases.may_include(query)]
     errors = []
@@ -55,7 +55,7 @@ def resolve(library: Library, adapter: GoAdapter, version: str) -> PinnedLibrary
 
 def build(pinned: PinnedLibrary, adapter: GoAdapter, output: Path) -> Path:
     """Build the adapter as `PROGRAM` in `output`, and return the directory of the library's code."""
-    goroot, go_version = _find_go(pinned.library, adapter)
+    goroot, go_version = _find_go(pinned.library)
     module = next(module for module in adapter.modules if module.path == pinned.module)
     with scratch_directory() as scratch:
         flags = [f"-overlay={_seeded_runtime(goroot, go_version, scratch)}"] if adapter.has_goroutines else []
@@ -76,15 +76,13 @@ class _GoFailed(Exception):
     """Raised with the error output of a `go` command."""
 
 
-def _find_go(library: Library, adapter: GoAdapter) -> tuple[Path, str]:
-    wanted = adapter.recommended_go or toolchain.GO_VERSION
-    needs = f"-library needs Go {wanted} or later to build {library.name}"
-    advice = toolchain.INSTALL_GO.format(wanted)
+def _find_go(library: Library) -> tuple[Path, str]:
+    needs = f"-library needs Go {toolchain.GO_VERSION} or later to build {library.name}"
     if shutil.which("go") is None:
-        raise ToolUnavailable(f"{needs}, but the 'go' command wasn't found. {advice}")
+        raise ToolUnavailable(f"{needs}, but the 'go' command wasn't found. {toolchain.GET_GO}")
     goroot, version = toolchain.installed_go()
     if not toolchain.is_new_enough(version):
-        raise ToolUnavailable(f"{needs}, but found {version}. {advice}")
+        raise ToolUnavailable(f"{needs}, but found {version}. {toolchain.GET_GO}")
     return goroot, version
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from threading import Event, Thread
 from time import process_time
 from types import CodeType
-from typing import Any, Final, Protocol, Self
+from typing import Final, Protocol, Self
 
 from raftsim.base import system
 
@@ -20,6 +20,7 @@ CPU_LIMIT_S: Final = 1.0
 _TICK_S: Final = 0.25
 _RETRY_S: Final = 0.05
 _JUMPS_PER_CHECK: Final = 1_000  # number of jumps in the user's loops between clock checks
+_TOOL: Final = sys.monitoring.DEBUGGER_ID
 # raftsim's directory, as it appears in tracebacks.
 PACKAGE: Final = str(Path((lambda: None).__code__.co_filename).parents[2])
 
@@ -139,18 +140,16 @@ class _LoopAlarms(_Alarms):
         self._callback = callback
         self._jumps_left = _JUMPS_PER_CHECK
         self._due = process_time() + _TICK_S
-        self._monitoring: Any = sys.monitoring  # type: ignore[attr-defined,unused-ignore]  # from Python 3.12 on
-        self._tool = self._monitoring.DEBUGGER_ID
-        self._monitoring.use_tool_id(self._tool, __name__)
-        self._monitoring.register_callback(self._tool, self._monitoring.events.JUMP, self._jump)
-        self._monitoring.set_events(self._tool, self._monitoring.events.JUMP)
+        sys.monitoring.use_tool_id(_TOOL, __name__)
+        sys.monitoring.register_callback(_TOOL, sys.monitoring.events.JUMP, self._jump)
+        sys.monitoring.set_events(_TOOL, sys.monitoring.events.JUMP)
 
     def stop(self) -> None:
-        self._monitoring.free_tool_id(self._tool)
+        sys.monitoring.free_tool_id(_TOOL)
 
     def _jump(self, code: CodeType, _: int, __: int) -> object:
         if code.co_filename.startswith(PACKAGE):
-            return self._monitoring.DISABLE  # stop reporting this jump
+            return sys.monitoring.DISABLE  # stop reporting this jump
         self._jumps_left -= 1
         if self._jumps_left <= 0:
             if process_time() >= self._due:

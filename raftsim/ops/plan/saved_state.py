@@ -38,6 +38,4 @@ class _Pickler(Pickler):  # type: ignore[misc]
             return Lock, ()
         if kind is Random:  # By default, each copy would first seed itself from the system, which is slow.
             return Random, (0,), obj.getstate()
-        if kind.__module__ == "itertools":  # Python 3.12 deprecated pickling these, and 3.14 removed it.
-            raise pickle.PicklingError
         return super().reducer_override(obj)

@@ -5,15 +5,12 @@ There's no route out, and nothing changes in the namespace of the test itself.
 
 from __future__ import annotations
 
-import ctypes
 import json
 import os
 import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from typing import IO
 
-_CLONE_NEWNET = 0x40000000
 _BURST_BYTES = 8000
 
 
@@ -32,21 +29,15 @@ class Namespace:
     def entered(self) -> Iterator[None]:
         """Put the sockets and processes that this thread creates during the block in this namespace."""
         with open("/proc/thread-self/ns/net", "rb") as original, open(f"/proc/{self.pid}/ns/net", "rb") as namespace:
-            _set_namespace(namespace)
+            os.setns(namespace, os.CLONE_NEWNET)
             try:
                 yield
             finally:
-                _set_namespace(original)
+                os.setns(original, os.CLONE_NEWNET)
 
     def run(self, command: str) -> str:
         with self.entered():
             return subprocess.check_output(command.split(), text=True)
-
-
-def _set_namespace(file: IO[bytes]) -> None:
-    """Call setns(2), which `os` lacks before Python 3.12."""
-    if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), _CLONE_NEWNET) != 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
 
 
 class Host(Namespace):

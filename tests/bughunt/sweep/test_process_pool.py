@@ -96,7 +96,7 @@ def _plain(tally: Tally) -> object:
 @pytest.mark.integration
 @pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
 def test_workers_exit_when_the_sweep_is_killed(method: str) -> None:
-    """With `forkserver`, Python's default since 3.14, the workers aren't children of the sweep."""
+    """With `forkserver`, Python's default, the workers aren't children of the sweep."""
     code = (
         "import multiprocessing, os, time; from raftsim.base.worker_pool import processes\n"
         f"multiprocessing.set_start_method({method!r})\n"

@@ -358,14 +358,14 @@ def test_common_bugs_are_found(tmp_path, mistake) -> None:
 
 @pytest.mark.parametrize(
     ("version", "message"),
-    [(None, "'go' command wasn't found"), ("go1.22.5", "go1.22.5 doesn't have"), ("go1.99", "be able to reproduce")],
+    [(None, "'go' command wasn't found"), ("go1.26.3", "but found go1.26.3"), ("go1.99", "be able to reproduce")],
 )
 def test_missing_or_unsupported_go_gets_install_instructions(tmp_path, monkeypatch, version, message) -> None:
     if version:
         (tmp_path / "go").write_text(f"#!/bin/sh\necho '{tmp_path}'; echo {version}\n")
         (tmp_path / "go").chmod(0o755)
     monkeypatch.setitem(os.environ, "PATH", str(tmp_path))
-    with pytest.raises(BadImplementation, match=f"{message}.* Install Go 1.25"):
+    with pytest.raises(BadImplementation, match=f"{message}.* Install Go 1.27"):
         build(str(solution(tmp_path)), tmp_path)
 
 

@@ -71,7 +71,7 @@ class Tools:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
-        write_files(directory, {"go": _PROLOGUE + _GO, "uv": _PROLOGUE + _UV, "go-version": "go1.25.0", "calls": ""})
+        write_files(directory, {"go": _PROLOGUE + _GO, "uv": _PROLOGUE + _UV, "go-version": "go1.27.0", "calls": ""})
         write_files(directory, {"toyraft.py": TOY_RAFT, "module/raft.go": "type PreVote struct{}"})
         for name in ("go", "uv"):
             (directory / name).chmod(0o755)

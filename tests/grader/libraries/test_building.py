@@ -140,7 +140,7 @@ def test_bad_value_is_rejected(value, message, capsys, tools) -> None:
         ("gt", "build", "go: module requires go >= 1.99", "go/toy@v2.1.0 needs Go 1.99 or later"),
         ("gt", "build", "# example.com/raft/v2\nraft.go:1: oops", "can't build go/toy@v2.1.0: raft.go:1: oops"),
         ("gt", "build", "# raftsim/adapter\nmain.go:1: oops", "adapter doesn't compile against go/toy@v2.1.0: main.go"),
-        ("gt", "build", "# runtime\nproc.go:1: oops", "doesn't support the go1.25.0 runtime"),
+        ("gt", "build", "# runtime\nproc.go:1: oops", "doesn't support the go1.27.0 runtime"),
         ("pytoy", "pip", "error: Failed to fetch", "network connection"),
         ("pytoy@9", "pip", "No solution found", "version '9' of PyToy not found"),
         ("pytoy", "pip", "disk full", "can't install PyToy@latest: disk full"),
@@ -153,7 +153,7 @@ def test_tool_failure_is_explained(value, command, output, message, capsys, tool
 
 def test_missing_or_old_tool_is_explained(capsys, tools) -> None:
     write_files(tools.directory, {"go-version": "go1.21.3"})
-    assert re.search(r"Go 1\.25.*go1\.21\.3", error_of("gt", capsys))
+    assert re.search(r"Go 1\.27.*go1\.21\.3", error_of("gt", capsys))
     tools.remove("go")
     tools.remove("uv")
     assert "the 'go' command wasn't found" in error_of("gt", capsys)

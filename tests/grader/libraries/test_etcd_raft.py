@@ -66,10 +66,3 @@ def test_removed_leaders_stale_read_is_found_and_replays_exactly(tmp_path, monke
             assert simulate(user, library, seed) == (symptom, *recording)
             return
     pytest.fail("no seed found the bug")
-
-
-def test_missing_go_error_recommends_version_for_latest_release(tmp_path, monkeypatch) -> None:
-    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
-    monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(ToolUnavailable, match=r"needs Go 1\.26 .* go=1\.26"):
-        pin("etcd-io/raft", print)

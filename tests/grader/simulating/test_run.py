@@ -12,7 +12,6 @@ from raftsim.grader.simulating.faults import Plan
 from raftsim.grader.simulating.run import Options, Run
 from tests.grader.boss import Boss
 from tests.grader.my_raft import Raft as MyRaft
-from tests.prerequisites import not_applicable
 
 
 class Partial(Boss):
@@ -86,7 +85,6 @@ def test_infinite_loop_is_interrupted_and_reported() -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.skipif(not hasattr(sys, "monitoring"), reason=not_applicable("needs Python 3.12"))
 def test_infinite_loop_is_interrupted_without_setitimer(monkeypatch) -> None:
     monkeypatch.delattr("signal.setitimer")  # as in a browser
     test_infinite_loop_is_interrupted_and_reported()

@@ -102,7 +102,7 @@ class Attribute:
 class DisguisedModule(type(sys)):
     """A module whose `Attribute` descriptors apply to every lookup.
 
-    Python 3.14 optimizes repeated lookups to read a module's dictionary directly, which bypasses the descriptors.
+    Python optimizes repeated lookups to read a module's dictionary directly, which bypasses the descriptors.
     Defining `__getattr__` turns that optimization off.
     """
 

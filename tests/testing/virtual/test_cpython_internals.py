@@ -14,7 +14,7 @@ import pytest
 
 from raftsim.testing import simulate
 from raftsim.virtual import cpython_internals
-from tests.interpreters import ROOT, SUPPORTED
+from tests.interpreters import ROOT
 
 
 @pytest.mark.parametrize(
@@ -27,7 +27,7 @@ from tests.interpreters import ROOT, SUPPORTED
 def test_missing_internal_is_explained(owner: object, name: str, ability: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(owner, name)
     cpython_internals.check_interpreter.cache_clear()
-    with pytest.raises(RuntimeError, match=rf"doesn't support CPython 3\..* can't {ability} .* CPython 3\.11 to 3\."):
+    with pytest.raises(RuntimeError, match=rf"doesn't support CPython 3\..* can't {ability} .* CPython 3\.15"):
         simulate(lambda _: asyncio.sleep(0))
 
 
@@ -50,7 +50,7 @@ def test_class_is_left_intact_if_it_cannot_be_patched(monkeypatch: pytest.Monkey
 def test_ci_runs_every_checked_version() -> None:
     """noxfile.py runs the versions that the project's classifiers list."""
     versions = re.findall(r'"Programming Language :: Python :: (3\.\d+)"', (ROOT / "pyproject.toml").read_text())
-    assert tuple(versions) == cpython_internals.CHECKED_VERSIONS == SUPPORTED
+    assert tuple(versions) == cpython_internals.CHECKED_VERSIONS
 
 
 def test_no_other_module_uses_private_names_of_imported_modules() -> None:

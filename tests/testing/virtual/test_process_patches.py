@@ -34,7 +34,6 @@ import uvloop
 from raftsim.base.system import IS_LINUX
 from raftsim.testing import OutsideSimulation, SimulationStalled, SimulationWarning, VirtualCluster, simulate
 from raftsim.virtual.isolation import simulated
-from tests.prerequisites import not_applicable
 
 
 def observations(seed: int) -> list[object]:
@@ -296,7 +295,6 @@ def test_elapsed_process_time_is_virtual() -> None:
     assert simulate(main)
 
 
-@pytest.mark.skipif(sys.version_info < (3, 14), reason=not_applicable("uuid7 is new in Python 3.14"))
 def test_seed_determines_time_based_ids() -> None:
     uuid.uuid7()
     first, second = (simulate(lambda _: asyncio.to_thread(uuid.uuid7)) for _ in range(2))

@@ -152,9 +152,9 @@ async def closed_server() -> object:
             await asyncio.open_connection(*address)
         closed = asyncio.create_task(server.wait_closed())
         await asyncio.sleep(0.05)
-        notes.append(closed.done())  # only since Python 3.12 it waits for open connections
+        notes.append(closed.done())
         writer.write(b"still open")
-        notes.append(await reader.read(10))  # newer releases of Python 3.13 have closed the connection
+        notes.append(await reader.read(10))
         writer.close()
         await closed
         with pytest.raises(asyncio.CancelledError):

@@ -51,7 +51,6 @@ LIBRARY: Final = Library(
     GoAdapter(
         modules=(GoModule(_MODULE),),
         tags={"v3_6": rf"{_ENTRY_TERM}uint64", "v3_7": rf"{_ENTRY_TERM}\*uint64"},
-        recommended_go="1.26",
     ),
     aliases=("etcd", _MODULE, f"github.com/{_NAME}"),
     known_issues=_KNOWN_ISSUES,
