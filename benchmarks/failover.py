@@ -111,7 +111,7 @@ async def try_write(port: int, request: bytes, on_success: Callable[[], None]) -
                         return
             finally:
                 writer.close()
-    except (OSError, TimeoutError):
+    except OSError, TimeoutError:
         return
 
 

@@ -190,7 +190,7 @@ class _Client:
                 response.read()
                 if response.status == 200:
                     self._success_times.append(time.monotonic())
-            except (OSError, HTTPException):
+            except OSError, HTTPException:
                 connection.close()  # The next request reconnects.
         connection.close()
 

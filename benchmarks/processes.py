@@ -106,7 +106,7 @@ def ask(port: int, method: str, path: str, body: str | None = None) -> dict[str,
         connection.request(method, path, body)
         response = connection.getresponse()
         document = json.loads(response.read()) if response.status == 200 else None
-    except (OSError, HTTPException, ValueError):
+    except OSError, HTTPException, ValueError:
         return None
     finally:
         connection.close()

@@ -111,7 +111,7 @@ def _write_statuses(port: int) -> Iterator[int]:
         try:
             connection.request("PUT", "/v1/var/recovered", '{"Items": {"k": "v"}}')
             yield connection.getresponse().status
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             yield 0
         finally:
             connection.close()

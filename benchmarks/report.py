@@ -79,7 +79,7 @@ def _version(package: str) -> str:
 def _etcd_version() -> str:
     try:
         output = subprocess.run(["etcd", "--version"], capture_output=True, text=True, timeout=10, check=True).stdout
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return "absent"
     return output.partition("\n")[0].rpartition(" ")[2]
 

@@ -85,7 +85,7 @@ def _recording_calls(condition, seen):
 def _timeout_message(condition, what, within_s, seen):
     try:
         source = inspect.getsource(condition).strip().splitlines()[0]
-    except (OSError, TypeError):
+    except OSError, TypeError:
         source = repr(condition)
     values = [f"  {name}: {value!r}"[:_MAX_VALUE_LENGTH] for name, value in seen.items()]
     return "\n".join([f"timed out after {within_s:g} s waiting for: {what or source}", "Last seen:", *values])

@@ -12,7 +12,7 @@ from functools import partial
 from raftsim.cli.main import main
 
 Operation = Callable[[], object]
-Operations = Generator[Operation, None, None]
+Operations = Generator[Operation]
 Workload = Callable[[int], Operations]
 
 

@@ -78,7 +78,7 @@ def _unused_plan(
         if len(segments) != 1:
             return None if segments or identity else ()
         log = inspect(server_dir, files, segment_bytes).restored
-    except (StorageError, OSError):
+    except StorageError, OSError:
         return None
     if log.hard != HardState() or log.base_index or log.snapshot or len(log.entries) > 1:
         return None

@@ -81,7 +81,7 @@ def _source() -> str:
 
     try:
         origin = json.loads(metadata.distribution("raftsim").read_text("direct_url.json") or "{}")
-    except (metadata.PackageNotFoundError, ValueError):
+    except metadata.PackageNotFoundError, ValueError:
         return ""
     url: str = origin.get("url", "")
     if vcs := origin.get("vcs_info"):

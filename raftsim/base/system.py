@@ -107,7 +107,7 @@ def process_info(pid: int) -> ProcessInfo | None:
             if status == psutil.STATUS_ZOMBIE and process.num_threads() <= 1:
                 return None
             started = round(process.create_time() * 1_000_000)
-        except (psutil.Error, ValueError):
+        except psutil.Error, ValueError:
             return None
         return ProcessInfo(started, is_paused=status == psutil.STATUS_STOPPED, has_ended=False)
     try:

@@ -188,7 +188,7 @@ class Connections:
     async def _go_to(self, address: str) -> None:
         try:
             await self._open(address)
-        except (OSError, ValueError, ProtocolViolation):
+        except OSError, ValueError, ProtocolViolation:
             # Wait before trying again. In the meantime, the current server forwards requests to the leader.
             await asyncio.sleep(self._settings.follow_pause_s)
 

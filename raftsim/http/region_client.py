@@ -77,7 +77,7 @@ class _SharedResolver(AbstractResolver):
 
 async def forward(
     request: HttpRequest, region: OtherRegion, via: str
-) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
+) -> AsyncGenerator[HttpResponse | ResponseHead | bytes]:
     """Yield the response in the form of `BackgroundResponse.run`. `via` is appended to the request's Via header."""
     timeout = ClientTimeout(total=None, sock_connect=CONNECT_S)
     async with AsyncExitStack() as stack:

@@ -137,7 +137,7 @@ class ServerInfo(Protocol):
         line number.
         """
 
-    def follow_log_of(self, address: str, level: str, *, as_json: bool, location: bool) -> AsyncGenerator[bytes, None]:
+    def follow_log_of(self, address: str, level: str, *, as_json: bool, location: bool) -> AsyncGenerator[bytes]:
         """Stream the log of the server at `address`. See `remote_log.follow_log`."""
 
     @property

@@ -59,7 +59,7 @@ def check_file(file: str, options: HistoryOptions, warn: Warn) -> tuple[Clients 
         raise Failure(f"{name}: {error}", code=BAD_INPUT) from None
     except EOFError:
         raise Failure(f"{name}: unexpected end of file: the compressed data is incomplete", code=BAD_INPUT) from None
-    except (gzip.BadGzipFile, zlib.error):
+    except gzip.BadGzipFile, zlib.error:
         raise Failure(f"{name}: the compressed data is corrupt", code=BAD_INPUT) from None
     except OSError as error:
         raise Failure(f"{name}: can't read the file: {error.strerror or error}", code=BAD_INPUT) from None

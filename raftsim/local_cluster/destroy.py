@@ -75,7 +75,7 @@ def _user_data_dirs(directory: Path) -> list[Path]:
     try:
         plan = load_plan(directory)
         return [Path(node.data_dir) for node in plan.nodes] if plan.spec.data_dir else []
-    except (ClusterError, TypeError):
+    except ClusterError, TypeError:
         return _find_user_data_dirs(directory)
 
 

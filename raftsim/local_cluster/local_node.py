@@ -128,7 +128,7 @@ class ClusterNode:
         try:
             (self.raft_dir / IDENTITY_FILE).stat()
             return any(path.suffix == ".wal" for path in (self.raft_dir / WAL).iterdir())
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return False
         except OSError:  # Files that can't be listed aren't lost, so they must not be wiped.
             return True
@@ -387,7 +387,7 @@ def read_process(path: Path) -> ProcessId | None:
     """Return the process in a PID file, or None if the file is missing or corrupt."""
     try:
         return ProcessId.parse(path.read_text("utf-8")) if path.is_file() else None
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 
@@ -457,7 +457,7 @@ def blocked_peers(node: ClusterNode) -> list[str]:
     """Return the IDs of the peers that `block` last blocked for the current process."""
     try:
         return list(json.loads((node.directory / BLOCKED).read_bytes()))
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return []
 
 
@@ -465,7 +465,7 @@ def read_object(path: Path) -> dict[str, Any]:
     """Return the JSON object in a file, or an empty one if the file is missing or corrupt."""
     try:
         return dict(json.loads(path.read_bytes()))
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return {}
 
 

@@ -89,11 +89,11 @@ class MergedEvents:
         self._buffer.close()
         self._thread.join()
 
-    def follow(self) -> Generator[list[str], None, None]:
+    def follow(self) -> Generator[list[str]]:
         """Stream the trace (see `RecentEvents.follow`). Multiple threads can do this concurrently."""
         return self._buffer.follow()
 
-    def recorded(self) -> Generator[list[str], None, None]:
+    def recorded(self) -> Generator[list[str]]:
         """Yield the lines of a complete trace of the last few minutes."""
         return self._buffer.recorded()
 

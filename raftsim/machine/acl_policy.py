@@ -209,7 +209,7 @@ def rules_json(text: str) -> Slices[dict[str, Any] | None]:
                 else:
                     document[kind.json] = document[kind.json] or []
                     document[kind.json] += yield from _named_blocks_json(key, block)
-    except (SyntaxProblem, InvalidRules, KeyError):
+    except SyntaxProblem, InvalidRules, KeyError:
         return None
     return document
 

@@ -61,7 +61,7 @@ def peek_tag(data: bytes, path: tuple[int, ...]) -> int | None:
     try:
         offset: int = _unpacker_at(data, (*path, 0)).tell()
         return data[offset]
-    except (ValueError, IndexError, msgpack.OutOfData):
+    except ValueError, IndexError, msgpack.OutOfData:
         return None
 
 
@@ -77,7 +77,7 @@ def with_empty_container(data: bytes, path: tuple[int, ...]) -> bytes:
         if not values_per_item:
             return data
         unpacker.skip()
-    except (ValueError, IndexError, msgpack.OutOfData):
+    except ValueError, IndexError, msgpack.OutOfData:
         return data
     empty = _EMPTY_ARRAY if values_per_item == 1 else _EMPTY_MAP
     return data[:start] + empty + data[unpacker.tell() :]

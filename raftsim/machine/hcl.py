@@ -176,7 +176,7 @@ class _Parser:
         try:
             text: str = json.loads(re.sub(_HCL_ONLY, _as_json, quoted), strict=False)
             text.encode()
-        except (ValueError, OverflowError):  # includes a lone surrogate, which can't be stored
+        except ValueError, OverflowError:  # includes a lone surrogate, which can't be stored
             raise self._problem("invalid escape sequence") from None
         return text
 

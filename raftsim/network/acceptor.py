@@ -139,7 +139,7 @@ class ListeningPort:
         for _ in range(min(available, _BATCH)):
             try:
                 sock = listener.accept()[0]
-            except (BlockingIOError, ConnectionAbortedError):
+            except BlockingIOError, ConnectionAbortedError:
                 return
             except OSError as error:
                 self._warn(listener, f"can't accept a connection: {error.strerror}")

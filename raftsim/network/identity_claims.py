@@ -115,6 +115,6 @@ class IdentityClaims:
             await self._dialer.prepare(claim.address)
             async with asyncio.timeout(ANSWER_S):
                 view = (await request_discovery(claim.address, self._request, self._tls, self._key, self._dialer)).view
-        except (OSError, ProtocolViolation):
+        except OSError, ProtocolViolation:
             return False
         return (view.info.id, view.process) == (id, claim.process)

@@ -107,7 +107,7 @@ class LogLink:
 
 async def follow_log(
     address: str, request: LogRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY, dialer: Dialer | None = None
-) -> AsyncGenerator[bytes, None]:
+) -> AsyncGenerator[bytes]:
     """Yield log lines from the server at `address` until the stream ends.
 
     The first item is b"", which signals that the server accepted the request. Raises OSError if the server is

@@ -103,7 +103,7 @@ def _config_command(kind: ConfigKind[Any], command: bytes) -> dict[str, Any]:
 def _unpacked(data: bytes) -> Any:
     try:
         return msgpack.unpackb(data)
-    except (ValueError, msgpack.UnpackException):
+    except ValueError, msgpack.UnpackException:
         raise ValueError("the command isn't valid MessagePack, so its body is omitted") from None
 
 

@@ -20,7 +20,7 @@ def hide(item: pytest.Item, names: Iterable[str]) -> None:
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, None, None]:
+def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
     """Restore the variables last, because any fixture's cleanup may create a client or undo a `monkeypatch`."""
     try:
         return (yield)

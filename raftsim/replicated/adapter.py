@@ -117,7 +117,7 @@ class ClassAdapter:
                 return (yield from reader.read(cls, keeps=keeps))
             fields = yield from reader.read(dict[str, Any])
             return codec_of(cls).from_plain_exactly(to_plain(cls.upgrade_state(reader.version, fields)))
-        except (ValueError, MemoryError):
+        except ValueError, MemoryError:
             raise
         except USER_ERRORS as error:
             raise ValueError(describe_error(error)) from error
@@ -162,7 +162,7 @@ class ClassAdapter:
         try:
             method, _ = self._parse(request)
             return as_received(first) == as_received(second)
-        except (InvalidRequest, ValueError):
+        except InvalidRequest, ValueError:
             return False
 
     def show_result(self, result: object) -> str:

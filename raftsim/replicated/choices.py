@@ -39,7 +39,7 @@ class Choices:
         try:
             decoded = msgspec.json.decode(msgspec.json.encode(value), type=self._shape.hint)
             self._shape.check([decoded], "")
-        except (msgspec.MsgspecError, ValueError):
+        except msgspec.MsgspecError, ValueError:
             return False
         return True
 

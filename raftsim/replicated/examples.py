@@ -202,7 +202,7 @@ def _json_form(value: Any) -> Any:
         return value
     try:
         return msgspec.json.decode(msgspec.json.encode(to_plain(value)))
-    except (TypeError, ValueError, RecursionError):  # The state may hold a value that no argument can be.
+    except TypeError, ValueError, RecursionError:  # The state may hold a value that no argument can be.
         return None
 
 

@@ -42,7 +42,7 @@ def check_fingerprint(cls: type, data: bytes) -> None:
     """Raise an exception if the fields don't match their hints, or if `__post_init__` rejects them."""
     try:
         msgspec.msgpack.decode(data, type=cls, dec_hook=decode_collection)
-    except (TypeError, ValueError, msgspec.DecodeError):
+    except TypeError, ValueError, msgspec.DecodeError:
         codec_of(cls).from_plain(to_builtins(unpack(data)))  # This is slower, but it also reads big integers.
 
 

@@ -141,7 +141,7 @@ def _plain_argument(name: str, value: object, codec: Codec) -> Any:
     plain = to_plain(value)
     try:  # This only visits the values, but much faster than Python code could.
         json.dumps(plain, allow_nan=False, default=len if codec.has_bytes else None)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         for item in scalars_in(plain):
             if isinstance(item, float) and not isfinite(item):
                 raise ValueError(f"{name} can't contain {item}") from None

@@ -136,7 +136,7 @@ def _run_program(context: RunContext, scenario: Scenario, program: Callable[[Clu
     """Run a Python scenario, whose steps are blocking calls. Any exception it raises is reported as a failed step."""
     try:
         program(Cluster(context, scenario))
-    except (Ended, InvariantBroken, TargetError):
+    except Ended, InvariantBroken, TargetError:
         raise
     except (Exception, SystemExit) as error:
         if isinstance(error, SystemExit) and isinstance(error.code, int) and error.code > _SIGNAL_EXIT_BASE:

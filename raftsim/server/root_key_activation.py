@@ -34,7 +34,7 @@ class RootKeyActivation:
             return
         try:
             command = _activation(Keyring.stored(policy), self._clock.wall_ns())
-        except (ValueError, LookupError, TypeError, AttributeError):
+        except ValueError, LookupError, TypeError, AttributeError:
             return  # An RPC client can store any text under the keyring's name, and that must not stop the leader.
         if command is not None:
             conditional = if_unchanged_command(self._acl.query(("acl-policies",))["index"], command)

@@ -87,7 +87,7 @@ class SecretFilter:
             if entry.startswith(_SESSION):
                 _, session, sequence, _ = decoder.decode(entry[len(_SESSION) :])
                 cleaned = session_command(session, sequence, cleaned)
-        except (ValueError, msgpack.UnpackException):
+        except ValueError, msgpack.UnpackException:
             return self._opaque(entry)
         return cleaned.hex()
 

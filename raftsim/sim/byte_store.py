@@ -135,7 +135,7 @@ class ByteStore(Store):
                 with suppress(StorageError):
                     self._wal.store_commit(in_flight.commit)
             self._wal.close()
-        except (StorageError, PowerCut):
+        except StorageError, PowerCut:
             return self.crash(in_flight)
         return self._durable_seq
 
@@ -159,7 +159,7 @@ class ByteStore(Store):
         """Return the sequence number of the last write that the next startup will recover."""
         try:
             content = self._read_contents()
-        except (StorageError, OSError):
+        except StorageError, OSError:
             return self._durable_seq  # The server won't be able to start.
         snapshot = content.restored.snapshot
         if snapshot is not None and (self._reported is None or self._reported.index < snapshot.index):

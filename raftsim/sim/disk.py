@@ -238,7 +238,7 @@ class SimDisk(Disk):
             try:
                 # Read the state as late as possible. It must not include entries applied since the snapshot was taken.
                 self.store.save(meta, b"".join(state))
-            except (NoSpace, MachineError):
+            except NoSpace, MachineError:
                 saved = None
 
         if self._attempt(save):

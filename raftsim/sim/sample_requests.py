@@ -77,7 +77,7 @@ def plain_answer(result: Any) -> Any:
     try:
         packed: bytes = msgpack.packb(result)
         return msgpack.unpackb(packed)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return None
 
 

@@ -67,7 +67,7 @@ def observe_rules(machine: RuleBasedStateMachine, around: Around) -> bool:
             if not hasattr(rule.function, _IS_OBSERVED):
                 has_target = bool(getattr(rule, "targets", ()))
                 object.__setattr__(rule, "function", _observed(rule.function, around, has_target=has_target))
-    except (AttributeError, TypeError):
+    except AttributeError, TypeError:
         return False
     return True
 

@@ -36,7 +36,7 @@ def lost_feature(consequence: str) -> str:
 def _optional(name: str) -> Any:
     try:
         return resolve_name(name)
-    except (AttributeError, ImportError):
+    except AttributeError, ImportError:
         return None
 
 

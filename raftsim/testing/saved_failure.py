@@ -50,7 +50,7 @@ def shrink_in_place(path: Path, seed: int, mutant: str, invariant: str) -> int |
             command, stdin=subprocess.DEVNULL, capture_output=True, timeout=SHRINK_TIMEOUT_S, check=True
         )
         result = json.loads(process.stdout.strip().rpartition(b"\n")[2])  # A state machine may print something first.
-    except (subprocess.SubprocessError, OSError, ValueError):
+    except subprocess.SubprocessError, OSError, ValueError:
         return None
     if result["failed_check"] != invariant or result["steps"] >= len(original["steps"]):
         return None

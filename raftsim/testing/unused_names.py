@@ -24,7 +24,7 @@ def unused_names(test: type, base: type) -> Iterator[str]:
     classes = [cls for cls in test.__mro__ if cls not in base.__mro__]
     try:
         used = _names_read(classes)
-    except (KeyError, OSError, TypeError):  # There's no source to show which names are unused.
+    except KeyError, OSError, TypeError:  # There's no source to show which names are unused.
         return
     for cls in classes:
         for name, value in vars(cls).items():

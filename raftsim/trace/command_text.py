@@ -36,7 +36,7 @@ def command(data: str) -> str:
     size = len(data) // 2
     try:
         text = _describe(bytes.fromhex(data)) if size <= _MAX_DECODED_BYTES else ""
-    except (ValueError, msgpack.UnpackException):
+    except ValueError, msgpack.UnpackException:
         text = ""
     if len(text) > _MAX_CHARS:
         return f"{text[:_MAX_CHARS]}…"
@@ -64,7 +64,7 @@ def as_sent(data: bytes) -> bytes:
         return data
     try:
         time_ns: bytes = msgpack.packb(msgpack.unpackb(data[len(_SESSION) :])[1])
-    except (ValueError, msgpack.UnpackException):
+    except ValueError, msgpack.UnpackException:
         return data
     return _REGISTER + time_ns
 

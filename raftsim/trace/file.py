@@ -316,7 +316,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
             document = _loads(text)
         except LimitExceeded as error:
             self._fail(f"invalid JSON: {error}")
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             if text.endswith(b"\n"):
                 self._fail("invalid JSON")
             self._fail("unexpected end of file: the trace is incomplete" if self._line > 1 else "not a trace")
@@ -332,7 +332,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
             self._fail(str(error))
         except EOFError:
             self._fail("unexpected end of file: the trace is incomplete")
-        except (gzip.BadGzipFile, zlib.error):
+        except gzip.BadGzipFile, zlib.error:
             self._fail("the compressed data is corrupt")
         except OSError as error:
             self._fail(f"can't read the file: {error.strerror or error}")

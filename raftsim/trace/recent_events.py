@@ -108,7 +108,7 @@ class RecentEvents:
         ):
             self._kept.popleft()
 
-    def follow(self) -> Generator[list[str], None, None]:
+    def follow(self) -> Generator[list[str]]:
         """Yield batches of trace lines, starting with the header. A batch is empty if there's nothing new."""
         follower = object()
         self._followers.add(follower)
@@ -117,7 +117,7 @@ class RecentEvents:
         finally:
             self._followers.discard(follower)
 
-    def _lines(self) -> Generator[list[str], None, None]:
+    def _lines(self) -> Generator[list[str]]:
         chapter = first = self._kept[0]
         position = 0
         opening = self._opening(first)
@@ -143,7 +143,7 @@ class RecentEvents:
         while not self._closed:
             yield []
 
-    def recorded(self) -> Generator[list[str], None, None]:
+    def recorded(self) -> Generator[list[str]]:
         """Yield a complete trace of the currently retained events."""
         chapters = tuple(self._kept)
         lines = [line for chapter in chapters for line in chapters[0].lines(list(chapter.events))]

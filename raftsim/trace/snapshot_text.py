@@ -55,7 +55,7 @@ def _records(state: bytes) -> Iterator[Any]:
             for record in unpacker:
                 end = unpacker.tell()
                 yield record
-        except (TypeError, ValueError, msgpack.UnpackException):
+        except TypeError, ValueError, msgpack.UnpackException:
             pass
         offset += end + 1
         if offset >= len(state):

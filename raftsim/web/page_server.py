@@ -47,7 +47,7 @@ IDLE_TIMEOUT_S: Final = 60  # how long to wait for a browser that has stopped se
 SHUTDOWN_TIMEOUT_S: Final = 0.1  # grace period on shutdown, after which unfinished responses are canceled
 
 # A feed yields new trace lines. It never blocks, and yields an empty list if there are none.
-Feed = Callable[[], Generator[list[str], None, None]]
+Feed = Callable[[], Generator[list[str]]]
 FaultList = Callable[[], list[Any]]  # returns a live cluster's faults in effect, as JSON data
 Tour = Callable[[str], bytes | None]  # returns the trace of the tour run with the given name
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]

@@ -44,7 +44,7 @@ class Load:
             async with self.session.put(f"http://{server}/v1/var/{path}", data=body) as answer:
                 await answer.read()
                 return answer.status == 200
-        except (aiohttp.ClientError, TimeoutError):
+        except aiohttp.ClientError, TimeoutError:
             return False
 
     async def get(self, server: str, path: str) -> str | None:

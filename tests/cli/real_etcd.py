@@ -92,7 +92,7 @@ class Etcd:
         """Return a member's status, which is empty if it doesn't respond."""
         try:
             answer: list[dict[str, dict[str, Any]]] = json.loads(self.ctl("endpoint", "status", "-w", "json", by=name))
-        except (subprocess.SubprocessError, ValueError):
+        except subprocess.SubprocessError, ValueError:
             return {}
         return answer[0]["Status"] if answer else {}
 

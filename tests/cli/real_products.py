@@ -133,7 +133,7 @@ class Servers:
         except HTTPError as error:
             with error:
                 return error.code, error.read()
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return 0, b""
 
     def ask(self, name: str, path: str, body: Any = None, method: str = "GET", timeout_s: float = 5) -> Any:

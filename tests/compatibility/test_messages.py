@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from itertools import starmap
 
 import pytest
 
@@ -24,7 +23,7 @@ STORED = [
 def starts_with(new: object, old: object) -> bool:
     """Whether `new` has the fields of `old`, and perhaps more at the end of a tuple."""
     if isinstance(new, tuple) and isinstance(old, tuple):
-        return len(new) >= len(old) and all(starmap(starts_with, zip(new, old, strict=False)))
+        return len(new) >= len(old) and all(map(starts_with, new, old, strict=False))
     return new == old
 
 

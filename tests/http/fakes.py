@@ -179,9 +179,7 @@ class FakeAgent:
         self.taps.append(FakeTap((level, as_json, location), self.log))
         return self.taps[-1]
 
-    async def follow_log_of(
-        self, address: str, level: str, *, as_json: bool, location: bool
-    ) -> AsyncGenerator[bytes, None]:
+    async def follow_log_of(self, address: str, level: str, *, as_json: bool, location: bool) -> AsyncGenerator[bytes]:
         """An empty opening, then the lines in `others_log` for the address. No entry: the connection is refused."""
         if address not in self.others_log:
             raise ConnectionRefusedError

@@ -40,7 +40,7 @@ class Source:
         headers = {"Content-Type": "text/plain"}
         return Streamed(self._make(), headers=headers, endless=self.endless)
 
-    async def _make(self) -> AsyncGenerator[bytes, None]:
+    async def _make(self) -> AsyncGenerator[bytes]:
         try:
             for chunk in self.chunks:
                 self.drawn += 1

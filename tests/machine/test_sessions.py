@@ -267,7 +267,7 @@ def test_injected_bug_is_detected(make: Make) -> None:
     for seed in range(100):
         try:
             run_steps(make, random_steps(Random(seed)))
-        except (AssertionError, ValueError):  # the latter: its own snapshot is invalid
+        except AssertionError, ValueError:  # the latter: its own snapshot is invalid
             caught += 1
     assert caught >= 5
 

@@ -32,7 +32,7 @@ class Color(Enum):
 @dataclass
 class Tree:
     tags: set[str] = field(default_factory=set)
-    children: list["Tree"] = field(default_factory=list)
+    children: list[Tree] = field(default_factory=list)
 
 
 @dataclass

@@ -92,7 +92,7 @@ def accepts(hint, value):
     state = box(hint, None)
     try:
         state.__machine__().check_command(Call(type(state).put, value).request)
-    except (TypeError, InvalidRequest):
+    except TypeError, InvalidRequest:
         return False
     return True
 

@@ -296,7 +296,7 @@ class Cluster(ABC):
             connection.request(method, path, None if body is None else json.dumps(body), headers)
             response = connection.getresponse()
             text = response.read().decode(errors="replace")
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return Response(0)
         finally:
             connection.close()

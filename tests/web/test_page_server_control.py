@@ -196,7 +196,7 @@ class Feed:
     def __init__(self) -> None:
         self.closed = Semaphore(0)
 
-    def __call__(self) -> Generator[list[str], None, None]:
+    def __call__(self) -> Generator[list[str]]:
         try:
             yield ["first"]
             while True:

@@ -32,7 +32,7 @@ class LimitedScanner(Scanner):
             return super().fetch_more_tokens()
         except Unreadable:
             raise
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             # The base class passes digits from the text to chr() and int() without checking their range.
             raise error_at(self.reader.get_mark(), "invalid YAML: a number or Unicode escape is out of range") from None
 

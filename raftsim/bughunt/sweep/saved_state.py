@@ -56,7 +56,7 @@ class SweepDirectory:
             raise BadState(f"nothing to resume: {file} doesn't exist") from None
         except LimitExceeded as error:
             raise BadState(f"can't resume: {file}: {error}") from None
-        except (ValueError, KeyError, TypeError, AttributeError):
+        except ValueError, KeyError, TypeError, AttributeError:
             raise BadState(f"can't resume: {file} isn't a valid sweep state file") from None
         if schema != STATE_SCHEMA:
             raise BadState(f"can't resume: {file} was written by a different version of raftsim")

@@ -27,7 +27,7 @@ def _read_head(path: str) -> bytes:
             with open_decompressed(path) as file:
                 # Unlike read, this also works if the file is truncated.
                 return cast("BufferedReader", file).read1(_HEAD_BYTES)
-    except (OSError, EOFError, zlib.error):
+    except OSError, EOFError, zlib.error:
         pass  # The trace reader reports this error later.
     return b""
 

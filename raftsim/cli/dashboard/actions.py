@@ -220,7 +220,7 @@ def send(
         return Result(Outcome.REFUSED, f"{name} refused the connection")
     except TimeoutError:
         return Result(Outcome.UNKNOWN, f"no response from {name} within {_REQUEST_TIMEOUT_S:g} s")
-    except (OSError, HTTPException, ValueError):
+    except OSError, HTTPException, ValueError:
         return Result(Outcome.UNKNOWN, f"lost the connection to {name}")
     if status < 300:
         on_success(content)

@@ -40,7 +40,7 @@ class WriteCheck:
             status, content, headers = node.send("GET", self._route, None, credentials, _READ_TIMEOUT_S)
             index = int(headers.get("X-Nomad-Index", ""))
             value = written_value(json.loads(content)) if status == 200 else None
-        except (OSError, HTTPException, ValueError):
+        except OSError, HTTPException, ValueError:
             return None
         written_index, written = newest
         if status not in (200, 404) or index > written_index or value == written:

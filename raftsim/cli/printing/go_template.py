@@ -393,7 +393,7 @@ class _Parser:
             if token.kind == "string":
                 return ast.literal_eval(token.text)
             return int(token.text, 16 if "x" in token.text.lower() else 10)
-        except (SyntaxError, ValueError):
+        except SyntaxError, ValueError:
             if token.kind == "string":
                 self.fail(f"invalid string {token.text}")
             return float(token.text)

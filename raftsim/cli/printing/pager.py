@@ -31,7 +31,7 @@ def _run_pager(text: str) -> bool:
         if not command:
             return False
         pager = subprocess.Popen(command, stdin=subprocess.PIPE, env=environment)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     # Ctrl-C belongs to the pager. Exiting first would leave it competing with the shell for the terminal.
     previous_handler = signal.signal(signal.SIGINT, signal.SIG_IGN)

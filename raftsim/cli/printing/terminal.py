@@ -119,7 +119,7 @@ def terminal_width(stream: TextIO | None = None) -> int | None:
     override = os.environ.get("COLUMNS", "")
     try:
         columns = int(override) if override.isdecimal() else os.get_terminal_size(stream.fileno()).columns
-    except (OSError, ValueError):
+    except OSError, ValueError:
         columns = 0
     return max(columns or DEFAULT_WIDTH, _MIN_WIDTH)
 

@@ -80,5 +80,5 @@ def local_time(entry: dict[str, Any], key: str = "ModifyTime") -> str:
     try:
         seconds = int(entry.get(key, 0)) // 1_000_000_000
         return datetime.fromtimestamp(seconds).astimezone().isoformat().replace("+00:00", "Z")
-    except (TypeError, ValueError, OverflowError, OSError):
+    except TypeError, ValueError, OverflowError, OSError:
         return ""

@@ -95,7 +95,7 @@ def _finding(finding: Any, number: int) -> KnownFinding:
             issues=tuple(_string(match["reference"]) for match in finding.get("matches", ())),
         )
         return KnownFinding(symptom, _string(finding.get("headline") or finding["text"]), len(finding.get("seeds", ())))
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         raise BadBaseline(f"finding {number} is malformed") from None
 
 

@@ -89,7 +89,7 @@ def _read_record(directory: Path) -> tuple[PinnedLibrary, Path] | None:
     try:
         record = json.loads((directory / _RECORD).read_bytes())
         return PinnedLibrary(**record["library"]), directory / record["source"]
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
 
 

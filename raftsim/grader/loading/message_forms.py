@@ -94,7 +94,7 @@ class MessageForms:
                     ok = bool(_field(message, _SUCCESS))
                     index = self._match_index(message, received, dst, ok=ok)
                     return AppendReply(_reply_term(message, received, dst, ok=ok), src, dst, ok, index)
-        except (KeyError, ValueError, TypeError):
+        except KeyError, ValueError, TypeError:
             pass
         return CustomMessage(src, dst, _text(message))
 

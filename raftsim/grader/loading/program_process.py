@@ -163,7 +163,7 @@ class Process:
 def _parse(line: bytes) -> dict[str, Any]:
     try:
         response = _DECODE(line.decode())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         response = None
     if not isinstance(response, dict):
         text = line.decode(errors="replace").strip()

@@ -79,7 +79,7 @@ class SourceFiles:
             try:
                 file = (directory / path).resolve()
                 is_inside = file.is_relative_to(directory) and file.is_file()
-            except (OSError, ValueError, RuntimeError):  # not a usable path
+            except OSError, ValueError, RuntimeError:  # not a usable path
                 return None
             if is_inside and _LIBRARY_DIRECTORIES.isdisjoint(file.relative_to(directory).parts):
                 return file

@@ -184,7 +184,7 @@ class UserHost:
             with limit:
                 limit.begin()
                 return str(getattr(self.node, contract.STACKS)() or "")
-        except (Exception, SystemExit, CallTooLong):  # noqa: BLE001 - it must not hide the failure that ended the run
+        except Exception, SystemExit, CallTooLong:  # noqa: BLE001 - it must not hide the failure that ended the run
             return ""
         finally:
             limit.end()

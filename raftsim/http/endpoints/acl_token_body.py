@@ -147,5 +147,5 @@ def _time(body: Mapping[str, Any]) -> int:
         if timestamp.tzinfo is None:
             raise ValueError
         return int(timestamp.timestamp()) * 10**9 + timestamp.microsecond * 1000
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise HttpError(400, f'parsing time "{text[:40]}": not a valid RFC 3339 timestamp') from None

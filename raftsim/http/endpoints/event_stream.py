@@ -65,7 +65,7 @@ def _topics(specs: list[str]) -> dict[str, frozenset[str]]:
 
 async def _event_lines(
     request: HttpRequest, info: ServerInfo, subscription: EventFilter, index: int
-) -> AsyncGenerator[bytes | Computation, None]:
+) -> AsyncGenerator[bytes | Computation]:
     access = request.access  # already set, because the stream starts after authorization
     wakeup = asyncio.Event()
     follower = info.events.follow(subscription, index, wakeup.set)

@@ -116,7 +116,7 @@ async def _local_windows(follow: Callable[[], LogTap]) -> Windows:
 
 async def _relay(
     address: str, windows: Windows, encode_stream: Callable[[Windows], Windows], headers: dict[str, str]
-) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
+) -> AsyncGenerator[HttpResponse | ResponseHead | bytes]:
     """Relay the log of the server at `address`, or yield an error if that server is unreachable."""
     async with aclosing(encode_stream(windows)) as chunks:
         try:
@@ -134,14 +134,14 @@ async def _relay(
             LOGGER.info("log stream from %s ended: %s", address, str(error) or "timed out waiting for data")
 
 
-async def _lines(windows: Windows) -> AsyncGenerator[bytes, None]:
+async def _lines(windows: Windows) -> AsyncGenerator[bytes]:
     async with aclosing(windows):
         async for text in windows:
             if text:
                 yield text
 
 
-async def _frames(windows: Windows) -> AsyncGenerator[bytes, None]:
+async def _frames(windows: Windows) -> AsyncGenerator[bytes]:
     count = 0
     async with aclosing(windows):
         async for text in windows:

@@ -48,7 +48,7 @@ def snapshot(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
 def _save(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
     params = regional_params(request, info)
 
-    async def run(work: BackgroundWork) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
+    async def run(work: BackgroundWork) -> AsyncGenerator[HttpResponse | ResponseHead | bytes]:
         headers_sent = False
         try:
             with work.file() as file:
@@ -90,7 +90,7 @@ async def _write_archive(
 
 async def _receive_and_restore(
     request: HttpRequest, info: ServerInfo, work: BackgroundWork
-) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
+) -> AsyncGenerator[HttpResponse | ResponseHead | bytes]:
     """Save the entire request body to a file, restore from it, and yield the response."""
     try:
         with work.file() as file:

@@ -37,7 +37,7 @@ def trace_stream(request: HttpRequest, info: ServerInfo) -> Streamed:
     return Streamed(_events(request, info, last_seq), headers=headers, endless=True)
 
 
-async def _events(request: HttpRequest, info: ServerInfo, last_seq: int) -> AsyncGenerator[bytes, None]:
+async def _events(request: HttpRequest, info: ServerInfo, last_seq: int) -> AsyncGenerator[bytes]:
     """Yield the records after sequence number `last_seq`, until the token's permissions change."""
     wakeup = asyncio.Event()
     buffer = info.tape

@@ -87,6 +87,6 @@ def _compile_re2(pattern: str) -> Search:
     options.max_mem = MAX_RE2_BYTES
     try:
         compiled = re2.compile(pattern.encode(), options)
-    except (re2.error, UnicodeError):
+    except re2.error, UnicodeError:
         raise Unsupported from None
     return lambda value: compiled.search(value.encode(errors="replace")) is not None

@@ -144,7 +144,7 @@ def _authority(ca: bytes, ca_key: bytes) -> tuple[x509.Certificate, _SignerKey]:
     authority = read_certificate(ca)
     try:
         signer = serialization.load_pem_private_key(ca_key, password=None)
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         raise TlsError("the CA key must be an unencrypted private key in PEM format") from None
     if not isinstance(signer, ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey):
         raise TlsError("the CA key must be an EC or RSA key")

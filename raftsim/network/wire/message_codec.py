@@ -92,7 +92,7 @@ def _read_entries(plain: Any) -> list[Entry]:
             for term, kind, data in plain
             if type(term) is type(kind) is int and term >= 0 and kind == COMMAND and type(data) is bytes
         ]
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         commands = []
     return commands if len(commands) == len(plain) else [entry_from_plain(entry) for entry in plain]
 

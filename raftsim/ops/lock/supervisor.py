@@ -30,7 +30,7 @@ def main(orders_fd: int, reports_fd: int) -> None:
     with Connection(orders_fd, writable=False) as orders, Connection(reports_fd, readable=False) as reports:
         try:
             start = orders.recv()
-        except (EOFError, OSError):  # `var lock` has already exited.
+        except EOFError, OSError:  # `var lock` has already exited.
             return
         Supervisor(orders, reports, start).run()
 
@@ -70,7 +70,7 @@ class Supervisor:
             timeout_s = 0
             try:
                 order = self._orders.recv()
-            except (EOFError, OSError):
+            except EOFError, OSError:
                 return "raftsim exited"
             match order:
                 case messages.Renewed(deadline):

@@ -188,7 +188,7 @@ class _Trial:
             if self._context.product.has_autopilot and self._lacks_majority():
                 return None  # a real leader steps down before autopilot could promote another server
             return self._target.now() - started_s if self._writes(started_s + self._limit_s) else None
-        except (Ended, InvariantBroken):
+        except Ended, InvariantBroken:
             return None
 
     def _writes(self, end_s: float) -> bool:

@@ -126,7 +126,7 @@ class _Search:
                 continue
             try:
                 prediction = predict(stage, states)
-            except (Rejected, Unverified):
+            except Rejected, Unverified:
                 continue
             if prediction.lowest.tolerance > 0 and (order := self.order(prediction.after_waits, (*done, number))):
                 return order

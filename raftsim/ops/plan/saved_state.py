@@ -26,7 +26,7 @@ def dump_state(state: object) -> bytes | None:
     file = BytesIO()
     try:
         _Pickler(file).dump(state)
-    except (TypeError, pickle.PicklingError):
+    except TypeError, pickle.PicklingError:
         return None
     return file.getvalue()
 

@@ -60,7 +60,7 @@ def _pending_peers(node: ClusterNode) -> PendingPeers | None:
     try:
         addresses = tuple(peer.address for peer in read_peers(path, OS_FILES) or ())
         log = read_stored_log(node.plan.name, node.raft_dir.parent)
-    except (ConfigError, StorageError, OSError):
+    except ConfigError, StorageError, OSError:
         return PendingPeers(path=str(path))
     return PendingPeers(path=str(path), addresses=addresses, history_id=log.history.id if log else "")
 

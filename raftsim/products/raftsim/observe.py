@@ -57,7 +57,7 @@ class RaftsimObserver(Observer):
         try:
             client = Client(f"http://{raft_address}").without_nomad({})
             match = _API_ADDRESS.search(client.within(REQUEST_TIMEOUT_S).request("/").text)
-        except (ApiError, Failure):
+        except ApiError, Failure:
             return ""
         return match[1] if match else ""
 

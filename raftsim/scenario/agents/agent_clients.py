@@ -138,7 +138,7 @@ async def _send_http(context: ClientContext, url: str, call: Call) -> Reply:
             return Reply(response.status, await response.read(), outcome)
     except aiohttp.ClientConnectorError:
         return Reply(0, REFUSED_CONNECTION, REFUSED)
-    except (aiohttp.ClientError, TimeoutError):
+    except aiohttp.ClientError, TimeoutError:
         return Reply(0, BROKEN_CONNECTION, UNKNOWN)
 
 

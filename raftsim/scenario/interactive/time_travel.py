@@ -63,7 +63,7 @@ class RewindableCluster:
         while self._requests:
             self._requests.popleft().reply_future.set_exception(Refused(GONE))
 
-    def follow(self) -> Generator[list[str], None, None]:
+    def follow(self) -> Generator[list[str]]:
         """Stream the trace like `SimulationBuffer.follow`. Each rewind starts a new trace."""
         shown = None
         while True:

@@ -227,7 +227,7 @@ def _without_values(document: Step, action: Operator) -> Step:
         return document
     try:
         items = dict.fromkeys(json.loads(action.send)["Items"], SECRET)
-    except (ValueError, TypeError, KeyError):
+    except ValueError, TypeError, KeyError:
         items = {}
     return {**document, "operator": {**document["operator"], "send": {"Items": items}}}
 
@@ -246,7 +246,7 @@ def _format_response(name: str, action: Operator, reply: Reply, *, secret: bool)
         if secret and action.method == "GET":
             items = dict.fromkeys(items, SECRET)
         contents = _format_variable(variable["Path"], items)
-    except (ValueError, TypeError, KeyError, AttributeError):
+    except ValueError, TypeError, KeyError, AttributeError:
         return f"{name} responded: {response_matching.format_reply(reply)}"
     if action.method == "GET":
         return f"read {contents} through {name}"

@@ -83,7 +83,7 @@ def _translator(root: Field, *, planned: bool) -> Translator:
         # The section's other keys may depend on `vary`. Protocol 3 accepts every key of a server.
         settings = {"raft_protocol": 3, "nodes": _plain(nodes)} if nodes else {}
         cluster = scenario_from_head({"name": "head", "cluster": settings}, "").cluster
-    except (BadScenario, FieldError):
+    except BadScenario, FieldError:
         return Translator((), (), {}, planned=planned)
     return Translator(cluster.names, cluster.down, cluster.zone_of, planned=planned)
 

@@ -26,7 +26,7 @@ def read_plan_text(file: str) -> str | None:
         with open(file, "rb") as stream:
             data = stream.read(MAX_PLAN_BYTES + 1)
         text = normalize_newlines(decode_text(data))
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return None
     if not is_swarm_plan(text):
         return None

@@ -37,7 +37,7 @@ class StatusReader:
             response = self._connection.getresponse()
             body = response.read()
             status: ServerStatus | None = json.loads(body) if response.status == 200 else None
-        except (OSError, HTTPException, ValueError):
+        except OSError, HTTPException, ValueError:
             self.close()
             return None
         return status

@@ -37,7 +37,7 @@ class ServerLinks:
         """Send a request without retries, and return its outcome."""
         try:
             link = await self._link(address, type(request))
-        except (OSError, TimeoutError, ProtocolViolation):
+        except OSError, TimeoutError, ProtocolViolation:
             return Outcome(REFUSED, reason=UNREACHABLE)
         if not link.up:  # It closed right after the handshake.
             return Outcome(REFUSED, reason=UNREACHABLE)

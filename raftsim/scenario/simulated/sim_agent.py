@@ -161,9 +161,7 @@ class SimAgent:
             reject_streaming()
         return self._telemetry.follow_log(level, as_json=as_json, location=location)
 
-    async def follow_log_of(
-        self, address: str, level: str, *, as_json: bool, location: bool
-    ) -> AsyncGenerator[bytes, None]:
+    async def follow_log_of(self, address: str, level: str, *, as_json: bool, location: bool) -> AsyncGenerator[bytes]:
         if not self._serving:
             reject_streaming()
         name = next(

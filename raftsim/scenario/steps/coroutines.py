@@ -13,7 +13,7 @@ T = TypeVar("T")
 
 
 @coroutine
-def suspend(on_suspend: Callable[[], None]) -> Generator[Callable[[], None], None, None]:
+def suspend(on_suspend: Callable[[], None]) -> Generator[Callable[[], None]]:
     """Suspend the running steps. A caller that blocks until they finish calls `on_suspend` before resuming them."""
     yield on_suspend
 

@@ -128,7 +128,7 @@ def _members(stream: Gunzip) -> Iterator[tuple[str, int]]:
             return
         try:
             member = TarInfo.frombuf(block, "utf-8", "surrogateescape")
-        except (HeaderError, ValueError):
+        except HeaderError, ValueError:
             raise CorruptData("archive/tar: invalid tar header") from None
         name = member.name.encode("utf-8", "replace").decode()
         if name not in (META, STATE, SUMS) or member.type not in _PLAIN_FILES or name in seen or member.size < 0:

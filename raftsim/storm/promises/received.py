@@ -70,7 +70,7 @@ def variable_command(node: Node, data: bytes) -> VariableCommand | None:
         if not node.layers.is_standard or data.startswith(_MARKER):
             return None
         kind, namespace, path, *arguments = msgpack.unpackb(data, use_list=False)
-    except (AttributeError, TypeError, ValueError, msgpack.UnpackException):  # A client can send any bytes.
+    except AttributeError, TypeError, ValueError, msgpack.UnpackException:  # A client can send any bytes.
         return None
     return VariableCommand(kind, (namespace, path), tuple(arguments), session)
 

@@ -232,7 +232,7 @@ def _largest(values: list[Any]) -> int:
 def _plus(value: Any, step: Any) -> Any:
     try:
         return value + step if step else value
-    except (ArithmeticError, TypeError):
+    except ArithmeticError, TypeError:
         return value
 
 

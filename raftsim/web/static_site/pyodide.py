@@ -44,7 +44,7 @@ def _version(package: Path) -> str:
     install = f"npm install pyodide@{VERSION}"
     try:
         manifest = json.loads((package / "package.json").read_text(encoding="utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         manifest = None
     if not isinstance(manifest, dict) or manifest.get("name") != "pyodide":
         raise Failure(f"-pyodide: {package} isn't the pyodide npm package. Install it with '{install}'", code=BAD_INPUT)

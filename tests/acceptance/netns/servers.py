@@ -48,7 +48,7 @@ class Server:
                 http.request(method, path, None if body is None else json.dumps(body))
                 with http.getresponse() as response:
                     return json.load(response) if response.status == 200 else None
-            except (OSError, HTTPException):
+            except OSError, HTTPException:
                 return None
 
     def status(self) -> ServerStatus:

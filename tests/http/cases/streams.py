@@ -29,7 +29,7 @@ def check_stream(read: bytes, wanted: Mapping[str, Any]) -> None:
 def _is_part(line: str, wanted: Any) -> bool:
     try:
         check(json.loads(line), wanted, part=True)
-    except (ValueError, Mismatch):
+    except ValueError, Mismatch:
         return False
     return True
 

@@ -40,7 +40,7 @@ def check_agreement(pattern, texts):
     try:
         with warnings.catch_warnings(action="ignore"):
             expected = re.compile(pattern)
-    except (re.error, OverflowError):
+    except re.error, OverflowError:
         return
     try:
         search = compile_search(pattern)

@@ -88,7 +88,7 @@ def test_files_that_the_parser_accepts_are_valid(text: str) -> None:
 def test_schema_rejects_every_error_it_can_express(text: str, problems: list[str]) -> None:
     try:
         document(text)
-    except (YAMLError, ValueError):
+    except YAMLError, ValueError:
         return
     if not all(any(word in problem for word in PARSER_ONLY) for problem in problems):
         assert schema_errors(text), problems

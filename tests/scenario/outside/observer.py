@@ -142,7 +142,7 @@ class HttpTransport:
             idle.append((reader, writer))
             writer = None
             result = json.loads(content) if is_ok else None
-        except (OSError, asyncio.IncompleteReadError):
+        except OSError, asyncio.IncompleteReadError:
             pass
         finally:
             if writer is not None:

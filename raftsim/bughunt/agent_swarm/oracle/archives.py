@@ -43,7 +43,7 @@ def requested_restore(reply: Reply, archive: bytes) -> Restore | None:
     """Describe a restore that's about to be sent, or return None if it's invalid."""
     try:
         return Restore(reply.call, *_read(archive), int(reply.query.get("min_index", 0)))
-    except (ArchiveError, ValueError):
+    except ArchiveError, ValueError:
         return None
 
 

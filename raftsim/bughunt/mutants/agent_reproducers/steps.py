@@ -32,7 +32,7 @@ def try_request(world: AgentWorld, name: str, path: str, data: bytes | None = No
             try:
                 async with http.request(method, world.url(name) + path, data=data) as response:
                     return await response.read()
-            except (aiohttp.ClientError, TimeoutError):
+            except aiohttp.ClientError, TimeoutError:
                 return None
 
     return world.call(send)

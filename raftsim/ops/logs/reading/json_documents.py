@@ -41,7 +41,7 @@ def records(chunks: Iterator[bytes], budget: ExpansionBudget) -> Iterator[tuple[
         try:
             value, end = _DECODER.raw_decode(buffer.text, buffer.position)
             lines = list(_records_in(value, {}, 0))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             if len(buffer.text) - buffer.position < MAX_VALUE_CHARS and buffer.read_more():
                 continue
             next_object = buffer.text.find("{", buffer.position + 1)
