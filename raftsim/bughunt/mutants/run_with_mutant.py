@@ -60,7 +60,10 @@ class Copy(MetaPathFinder):
         if real is None or real.origin is None:
             return None
         return spec_from_file_location(
-            fullname, real.origin, loader=_Loader(real), submodule_search_locations=real.submodule_search_locations
+            fullname,
+            real.origin,
+            loader=_Loader(real),  # type: ignore[arg-type]  # The stubs still require `load_module`.
+            submodule_search_locations=real.submodule_search_locations,
         )
 
 

@@ -29,7 +29,7 @@ FRAME_BYTES: Final = 1024  # maximum size of the log text in one frame
 _HEARTBEAT: Final = b"{}"
 _HEARTBEAT_WINDOWS: Final = 5  # one heartbeat per second
 
-Windows = AsyncGenerator[bytes, None]  # yields the lines logged in each WINDOW_S interval, which may be empty
+Windows = AsyncGenerator[bytes]  # yields the lines logged in each WINDOW_S interval, which may be empty
 
 
 def monitor(request: HttpRequest, info: ServerInfo) -> Streamed | request_response.BackgroundResponse:
