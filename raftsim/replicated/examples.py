@@ -19,6 +19,7 @@ from msgspec import inspect as types
 from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.choices import choices_of
 from raftsim.replicated.extremes import LARGE_COLLECTION
+from raftsim.replicated.hints import DICTS
 from raftsim.replicated.methods import Method
 from raftsim.replicated.schema import methods_of
 from raftsim.replicated.shapes import Form, Shape
@@ -219,7 +220,7 @@ def _values_in(state: object) -> list[Any]:
             break
         if type(value) in SCALARS:
             continue
-        if isinstance(value, dict):
+        if isinstance(value, DICTS):
             pending += [part for item in islice(value.items(), space) for part in item]
         elif is_dataclass(value):
             pending += [getattr(value, field.name) for field in fields(value)]
@@ -227,4 +228,4 @@ def _values_in(state: object) -> list[Any]:
             pending += sorted(value, key=lambda item: pack(to_plain(item)))[:space]
         elif isinstance(value, Sequence) and not isinstance(value, str | bytes | bytearray):
             pending += islice(value, space)
-    return [value for value in pending[:_VISITED_VALUES] if type(value) not in (dict, bytearray)]
+    return [value for value in pending[:_VISITED_VALUES] if type(value) not in (*DICTS, bytearray)]

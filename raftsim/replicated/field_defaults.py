@@ -21,12 +21,13 @@ from typing import Any, Final, get_origin
 import msgpack
 
 from raftsim.machine.user_errors import USER_ERRORS
+from raftsim.replicated.hints import DICTS
 from raftsim.replicated.values import codec_of, pack, to_builtins, unpack
 
 # The packed defaults by field, for each dataclass. Versions can rename a class, so its key is its field names.
 _Table = dict[tuple[str, ...], dict[str, bytes]]
 
-_CONSTANT_FACTORIES: Final = (list, tuple, dict, set, frozenset, deque, Counter, int, float, str, bytes, Decimal)
+_CONSTANT_FACTORIES: Final = (list, tuple, *DICTS, set, frozenset, deque, Counter, int, float, str, bytes, Decimal)
 # MessagePack's type bytes
 _ARRAYS: Final = frozenset((*range(0x90, 0xA0), 0xDC, 0xDD))
 _MAPS: Final = frozenset((*range(0x80, 0x90), 0xDE, 0xDF))

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import builtins
 from collections import Counter, deque
 from collections.abc import Callable
 from functools import lru_cache
 from typing import Annotated, Any, Final, Generic, NewType, TypeVar, get_args, get_origin, get_type_hints
 
+FROZEN_DICT: Final[Any] = getattr(builtins, "frozendict", dict)  # Pyodide's Python doesn't have it.
+DICTS: Final[tuple[type[dict[Any, Any]], ...]] = (dict, FROZEN_DICT)  # Neither is a subclass of the other.
 # These only say how a TypedDict's key is used. They're matched by name, because typing_extensions has its own.
 _KEY_QUALIFIERS: Final = ("Required", "NotRequired", "ReadOnly")
 

@@ -27,7 +27,7 @@ from typing import Any, Final, SupportsBytes, Union, get_args, get_origin
 
 from raftsim.machine.value_count import check_value_count
 from raftsim.replicated.field_defaults import defaults_of, with_defaults
-from raftsim.replicated.hints import builtin_equivalent, hints_of, unaliased
+from raftsim.replicated.hints import DICTS, builtin_equivalent, hints_of, unaliased
 from raftsim.replicated.values import codec_of, pack, to_builtins, to_plain, unpack
 
 MAX_RECORD_VALUES: Final = 1 << 20  # Only a value whose type can't be split comes near this.
@@ -40,8 +40,8 @@ LENGTH_BYTES: Final = 4
 _BATCH_ITEMS: Final = 64
 _SORTED_ITEMS: Final = 1024
 _VALUE_WEIGHT: Final = 256  # A character weighs 1.
-# A record's temporary objects must stay below the garbage collector's default threshold of 700. Otherwise, they cause
-# full collections, which pause an embedded server with a large state for long enough to lose its leadership.
+# A record's temporary objects must stay well below the garbage collector's threshold. Otherwise, they cause full
+# collections, which pause an embedded server with a large state for long enough to lose its leadership.
 _RECORD_WEIGHT: Final = 200 * _VALUE_WEIGHT
 SLICE_BYTES: Final = 4096
 _SEQUENCES: Final = (list, tuple, set, frozenset, deque)
@@ -199,10 +199,10 @@ def _is_small(value: object) -> bool:
             inner: list[Iterable[Any]] = []
             if issubclass(kind, str | bytes):
                 weight += sum(map(len, values))
-            elif issubclass(kind, (dict, *_SEQUENCES)):
+            elif issubclass(kind, (*DICTS, *_SEQUENCES)):
                 inner.append(chain.from_iterable(values))
-                if isinstance(values[0], dict):
-                    inner.append(chain.from_iterable(map(dict.values, values)))
+                if issubclass(kind, DICTS):
+                    inner.append(chain.from_iterable(map(kind.values, values)))
                 weight += _VALUE_WEIGHT * len(inner) * sum(map(len, values))
             elif is_dataclass(values[0]):
                 inner = [map(attrgetter(name), values) for name in _field_hints(kind)]
@@ -250,7 +250,7 @@ def layout_of(hint: Any, actual: type) -> Layout | None:
         return layout_of(choices[0], actual) if len(choices) == 1 else None
     if is_dataclass(hint) and not arguments:
         return Layout(hint, str, Any) if actual in (hint, dict) else None
-    if kind in (dict, Counter):
+    if kind in (*DICTS, Counter):
         return Layout(kind, *(arguments or (Any, Any)))
     if kind in _SEQUENCES and (kind is not tuple or arguments[1:] == (...,)):
         return Layout(kind, None, arguments[0] if arguments else Any)

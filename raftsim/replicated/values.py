@@ -17,7 +17,7 @@ import msgpack
 import msgspec
 from msgspec import inspect as types
 
-from raftsim.replicated.hints import builtin_equivalent
+from raftsim.replicated.hints import DICTS, builtin_equivalent
 from raftsim.replicated.shapes import Shape
 
 SCALARS: Final = frozenset((type(None), bool, int, float, str, bytes))
@@ -85,7 +85,7 @@ def to_plain(value: Any) -> Any:
         return value
     if (names := _field_names(value.__class__)) is not None:
         return {name: to_plain(getattr(value, name)) for name in names}
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         return {to_builtins(key): to_plain(item) for key, item in value.items()}
     if isinstance(value, (set, frozenset)):
         return sorted(map(to_plain, value), key=pack)
@@ -103,8 +103,8 @@ def scalars_in(value: Any) -> Iterator[Any]:
     """Yield every key and value that isn't a collection or a dataclass."""
     if is_dataclass(value):
         value = [getattr(value, field.name) for field in fields(value)]
-    if isinstance(value, dict | list | tuple | set | frozenset | deque):
-        for item in value.items() if isinstance(value, dict) else value:
+    if isinstance(value, (*DICTS, list, tuple, set, frozenset, deque)):
+        for item in value.items() if isinstance(value, DICTS) else value:
             yield from scalars_in(item)
     else:
         yield value

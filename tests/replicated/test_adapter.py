@@ -22,6 +22,7 @@ from msgspec import Meta
 from raftsim.machine import InvalidRequest, run_to_completion
 from raftsim.replicated import Call, Replicated, command
 from raftsim.replicated.methods import MAX_RESULT_BYTES
+from raftsim.replicated.values import codec_of
 from tests.replicated.banks import Bank, Declined
 
 
@@ -83,6 +84,7 @@ VALUES = [
     (deque[Point], deque([Point(1, 2.0)])),
     (Counter[str], Counter("aab")),
     (Counter[int], Counter([1])),
+    (frozendict[int, Point], frozendict({2: Point(1, 2.0), 1: Point(0, 0.0)})),
     (deque[bytes], deque([b"a"])),
     (Annotated[int, Meta(gt=5000)], 5001),
     (list[NewType("Name", str)], ["a"]),
@@ -109,6 +111,8 @@ def test_a_value_survives_a_call_and_a_snapshot(hint, value):
         (deque[int], deque),
         (tuple[int, ...], tuple),
         (Counter[int], Counter),
+        (frozendict[int, str], lambda numbers: frozendict.fromkeys(numbers, "a")),
+        (frozendict[str, list[int]], lambda numbers: frozendict(a=list(numbers))),
     ],
 )
 def test_a_large_value_is_split_wherever_it_is(hint, build):
@@ -120,6 +124,11 @@ def test_a_large_value_is_split_wherever_it_is(hint, build):
     assert machine.state == state
     assert list(machine.snapshot()) == parts
     assert machine.read_snapshot(b"".join(parts))["value"]
+
+
+def test_a_set_inside_a_frozendict_is_sorted():
+    codec = codec_of(frozendict[str, frozenset[str]])
+    assert codec.to_plain(frozendict(tags=frozenset("hgfedcba"))) == {"tags": list("abcdefgh")}
 
 
 def test_a_snapshot_rarely_triggers_the_garbage_collector(request):

@@ -62,7 +62,7 @@ HINTS = [
     *SCALAR_HINTS,
     *(Color, Access, Literal["a", 1], int | str | None, datetime | None),
     *(list[float], tuple[int, ...], tuple[bool, Decimal], set[int], frozenset[Key], Sequence[UUID], deque[date]),
-    *(dict[str, timedelta], dict[UUID, bool], Mapping[int, Color], Counter[str]),
+    *(dict[str, timedelta], dict[UUID, bool], Mapping[int, Color], Counter[str], frozendict[str, int]),
     *(Point, User, Page[time], Bill),
 ]
 YEARS = Between(datetime(2030, 1, 1, tzinfo=UTC), datetime(2040, 1, 1, tzinfo=UTC))
@@ -157,6 +157,7 @@ def strategy_for(hint):
         time: st.times(timezones=zones),
         Page[time]: st.builds(Page, st.lists(st.times(timezones=zones)).map(deque)),
         Bill: st.builds(Bill, st.lists(st.decimals()).map(deque)),
+        frozendict[str, int]: st.dictionaries(st.text(), st.integers()).map(frozendict),
         Counter[str]: st.dictionaries(st.text(), st.integers()).map(Counter),
     }
     return special[hint] if hint in special else st.from_type(type(None) if hint is None else hint)

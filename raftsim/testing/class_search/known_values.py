@@ -13,6 +13,7 @@ from enum import Enum
 from itertools import islice
 from typing import Any, Final
 
+from raftsim.replicated.hints import DICTS
 from raftsim.testing.class_search.scalars import Scalars, in_order, is_collection
 
 _NEWEST_ITEMS: Final = 10  # of each collection
@@ -100,7 +101,7 @@ class KnownValues:
         if (named := self._scalars.fields_of(value)) is not None:
             for name, part in named:
                 self._visit(f"{source}.{name}", part, record, depth + 1)
-        elif isinstance(value, dict):
+        elif isinstance(value, DICTS):
             record.status += (min(len(value), 2),)
             for key in _sample(list(value)):
                 entry = self._new_record(source, record, key)

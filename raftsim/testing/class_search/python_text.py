@@ -7,6 +7,7 @@ from dataclasses import fields, is_dataclass
 from enum import Enum, Flag
 from typing import Any
 
+from raftsim.replicated.hints import DICTS, FROZEN_DICT
 from raftsim.testing.class_search.checked_instance import EncodedCall
 from raftsim.testing.class_search.scalars import in_order
 
@@ -26,9 +27,9 @@ def _text(value: Any) -> str:
         return f"{kind}({value.value!r})" if isinstance(value, Flag) else f"{kind}.{value.name}"
     if is_dataclass(value):
         return f"{kind}({_keywords({field.name: getattr(value, field.name) for field in fields(value) if field.init})})"
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         text = "{" + ", ".join(f"{_text(key)}: {_text(item)}" for key, item in value.items()) + "}"
-        return f"Counter({text})" if isinstance(value, Counter) else text
+        return f"{kind}({text})" if isinstance(value, Counter | FROZEN_DICT) else text
     if not isinstance(value, list | tuple | set | frozenset | deque) or not value:
         return repr(value)
     items = ", ".join(map(_text, in_order(value)))

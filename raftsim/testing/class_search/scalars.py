@@ -9,6 +9,7 @@ from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from typing import Any, Final
 
+from raftsim.replicated.hints import DICTS, FROZEN_DICT
 from raftsim.replicated.shapes import Form, Shape
 
 _COLLECTIONS: Final = (list, tuple, set, frozenset, deque)
@@ -35,7 +36,7 @@ class Scalars:
         elif (named := self.fields_of(value)) is not None:
             for field, part in named:
                 yield from self.split(f"{name}.{field}", part)
-        elif isinstance(value, dict):
+        elif isinstance(value, DICTS):
             for key, item in value.items():
                 yield from self.split(f"{name}.key", key)
                 yield from self.split(name, item)
@@ -51,9 +52,9 @@ class Scalars:
             return next(scalars)
         if (named := self.fields_of(like)) is not None:
             return _with_fields(like, {field: self.join(part, scalars) for field, part in named})
-        if isinstance(like, dict):
+        if isinstance(like, DICTS):
             items = {self.join(key, scalars): self.join(item, scalars) for key, item in like.items()}
-            return Counter(items) if isinstance(like, Counter) else items
+            return type(like)(items) if isinstance(like, Counter | FROZEN_DICT) else items
         if isinstance(like, _COLLECTIONS):
             return type(like)([self.join(item, scalars) for item in in_order(like)])
         return next(scalars)

@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from raftsim.machine.user_errors import USER_ERRORS, CannotReplay
 from raftsim.replicated.extremes import NeverFinishes, cpu_limit
+from raftsim.replicated.hints import DICTS
 from raftsim.testing.class_search.checked_instance import (
     CallFailed,
     CheckedInstance,
@@ -168,10 +169,10 @@ class Shrinker:
                 yield [self._with_scalars(call, _replacing(old, new)) for call in calls]
 
     def _shorter(self, value: Any) -> Iterator[Any]:
-        if self._scalars.fields_of(value) is None and (isinstance(value, dict) or is_collection(value)) and value:
-            items = list(value.items()) if isinstance(value, dict) else in_order(value)
+        if self._scalars.fields_of(value) is None and (isinstance(value, DICTS) or is_collection(value)) and value:
+            items = list(value.items()) if isinstance(value, DICTS) else in_order(value)
             for kept in (items[: len(items) // 2], items[1:], items[:-1]):
-                yield dict(kept) if isinstance(value, dict) else type(value)(kept)
+                yield dict(kept) if isinstance(value, DICTS) else type(value)(kept)
 
     def _with_scalars(self, call: EncodedCall, change: Callable[[str, Any], Any]) -> EncodedCall | None:
         arguments = call.arguments()
