@@ -22,7 +22,17 @@ from raftsim.grader.loading.contract import SNAPSHOT, Node, Raft
 from raftsim.grader.loading.feature_declaration import BadDeclaration, Declaration, declaration_of
 from raftsim.grader.loading.program import Programs
 from raftsim.grader.loading.program_process import ProgramFailed
-from raftsim.grader.loading.state_facts import COMMIT, LOG, ROLE, TERM, VOTE, FactReader, Numbering, present
+from raftsim.grader.loading.state_facts import (
+    COMMIT,
+    LOG,
+    ROLE,
+    TERM,
+    VOTE,
+    FactReader,
+    Numbering,
+    present,
+    resolve_role_constants,
+)
 
 CLASS: Final = "Raft"
 METHODS: Final = ("receive", "timeout", "request")
@@ -211,6 +221,7 @@ def _import_module(path: str) -> ModuleType:
         with CallLimit() as limit:
             limit.begin()
             spec.loader.exec_module(module)
+            resolve_role_constants(module)
             limit.end()
     except (Exception, SystemExit, CallTooLong) as error:  # noqa: BLE001 - as above
         raise BadImplementation(user_traceback(error, path)) from None

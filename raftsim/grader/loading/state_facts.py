@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from enum import Enum
+from types import ModuleType
 from typing import Any, Final, NamedTuple
 
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
@@ -83,6 +84,16 @@ def present(source: Any) -> frozenset[str]:
     return frozenset(fact for fact, names in NAMES.items() if value_of(source, names) is not _ABSENT)
 
 
+def resolve_role_constants(module: ModuleType) -> None:
+    """Complete any lazy import of a global that's named like a role, so that `vars(module)` has its value."""
+    for name in filter(_role_named, list(vars(module))):
+        setattr(module, name, getattr(module, name))
+
+
+def _role_named(name: str) -> str | None:
+    return _ROLES.get(name.lower().replace("_", ""))
+
+
 class FactReader:
     """Reads the facts from one implementation.
 
@@ -92,7 +103,7 @@ class FactReader:
     def __init__(self, constants: Mapping[str, Any]) -> None:
         self._roles: dict[Any, str | None] = {}
         for name, value in constants.items():
-            role = _ROLES.get(name.lower().replace("_", ""))
+            role = _role_named(name)
             if role is not None and isinstance(value, int | str):
                 self._roles[value] = role
 

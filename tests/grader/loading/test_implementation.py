@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.grader.loading.implementation import BadImplementation
+from raftsim.grader.loading.implementation import BadImplementation, load
 from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.grader.simulating.run import Options
 from tests.grader import boss
@@ -25,6 +25,12 @@ def test_code_that_uses_a_real_clock_is_rejected(tmp_path) -> None:
     file.write_text(SOURCE.replace("self.node.set_timer(0.1)", "__import__('real_timer').wait(self.node)"))
     with pytest.raises(BadImplementation, match=r"real_timer\.py:3 calls time\(\)"):
         UserRaft(f"{file}:Boss", Options()).load()
+
+
+def test_role_constant_can_be_imported_lazily(tmp_path) -> None:
+    (tmp_path / "lazy_roles.py").write_text("LEADER = 7\n")
+    (tmp_path / "mine.py").write_text(f"lazy from lazy_roles import LEADER\n{SOURCE}")
+    assert load(f"{tmp_path}/mine.py:Boss").reader.read({"role": 7}).role == "leader"
 
 
 @pytest.mark.parametrize("name", ["Raft", "Often"])
