@@ -10,20 +10,25 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 
-from raftsim.base.system import exec_program
+from raftsim.base.system import HAS_LEGACY_LOCALE, exec_program
 from raftsim.base.terminal_escaping import escape_controls
 
 _ESCAPE = "raftsim.escape"
 
 
 def restart_if_undecodable(args: Sequence[str]) -> None:
-    """Restart the command in Python's UTF-8 mode if the locale is ASCII and an argument isn't.
+    """Restart the command if Python's UTF-8 mode is wrong for the locale.
 
-    An argument may be text or a filename. Outside that mode, no single decoding works for both. The mode is set with
-    a flag, because an environment variable would also affect the user's programs, such as a `var lock` job.
+    An argument may be text or a filename, and only the mode makes one decoding work for both. It's set with a flag,
+    because an environment variable would also affect the user's programs, such as a `var lock` job.
     """
     if sys.getfilesystemencoding() == "ascii" and not all(arg.isascii() for arg in args):
-        exec_program([sys.executable, "-X", "utf8", "-P", "-m", "raftsim", *args], os.environ)
+        mode = "utf8"
+    elif HAS_LEGACY_LOCALE and "utf8" not in sys._xoptions and not os.environ.get("PYTHONUTF8"):
+        mode = "utf8=0"
+    else:
+        return
+    exec_program([sys.executable, "-X", mode, "-P", "-m", "raftsim", *args], os.environ)
 
 
 def configure_stdout() -> None:

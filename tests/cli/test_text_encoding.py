@@ -56,6 +56,23 @@ def test_arguments_are_utf_8_in_an_ascii_locale(stub: Stub) -> None:
     assert json.loads(stub.requests[-1].body)["Items"] == {"word": WORD}
 
 
+@pytest.mark.linux
+def test_arguments_and_terminal_output_follow_a_latin_1_locale(stub: Stub, tmp_path: Path) -> None:
+    if not Path("/usr/share/i18n/charmaps").is_dir():
+        pytest.skip("the locales package isn't installed")
+    subprocess.run(["localedef", "-i", "C", "-f", "ISO-8859-1", tmp_path / "latin"], check=True)
+    stub.on("PUT", "/v1/var/a", {**VARIABLE, "Items": {"word": "café"}})
+    variables = environment(NOMAD_ADDR=stub.address, LOCPATH=str(tmp_path), LC_ALL="latin", PYTHONUTF8="")
+    command = [*COMMAND, "var", "put", "-force", "-out=json", "a", "word=café".encode("latin-1")]
+    ours, theirs = pty.openpty()
+    with open(ours, "rb") as screen, open(theirs, "wb"):
+        subprocess.run(command, env=variables, stdout=theirs, timeout=TIMEOUT_S, check=True)
+        os.write(theirs, b"end\n")
+        shown = b"".join(iter(screen.readline, b"end\r\n"))
+    assert json.loads(stub.requests[-1].body)["Items"] == {"word": "café"}
+    assert json.loads(shown.decode("latin-1"))["Items"] == {"word": "café"}
+
+
 def test_locked_job_gets_its_arguments_and_the_original_environment(stub: Stub) -> None:
     for target in (ACQUIRE, RENEW, RELEASE):
         stub.on("PUT", target, HELD)
