@@ -23,7 +23,7 @@ PYODIDE_PYTHON = "3.14"  # the version that runs the simulator on a static site
 
 # Each of these markers has a session that runs its tests, even those that are also marked `integration` or `soak`.
 SPECIAL_NEEDS = "(browser or compiled or downloads or go or netns or products or tlc)"
-UTILITIES = ("curl", "fish", "ip", "less", "npm", "openssl", "strace", "systemd-analyze")
+UTILITIES = ("curl", "fish", "ip", "less", "locales", "npm", "openssl", "strace", "systemd-analyze")
 SIMULATOR_TESTS = ("tests/raft", "tests/server", "tests/machine", "tests/check", "tests/sim")
 VIRTUAL_TIME_TESTS = ("tests/agent_sim", "tests/testing/virtual", "tests/test_pytest_virtual_time.py")
 
@@ -241,7 +241,6 @@ def portable(session: nox.Session) -> None:
     """Run the bundled scenarios and the protocol tests, which also work on Windows."""
     install_project(session, "test")
     session.run("raftsim", "run", "all", "-seed=1")
-    session.env["PYTHONUTF8"] = "1"
     # This omits tests/conftest.py, which requires Unix.
     plugins = ("-p", "tests.isolation.plugin", "-p", "tests.hypothesis_profiles")
     run_pytest(session, "--confcutdir=tests/raft", *plugins, "tests/raft")

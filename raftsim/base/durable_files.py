@@ -89,8 +89,7 @@ def _link(file: BinaryIO, path: Path) -> bool:
         fd = file.fileno()
         system.sync(fd)  # Most of the waiting happens here, while a kill still leaves nothing behind.
         try:
-            # Older versions of Python follow the link only with `src_dir_fd`, which an absolute path ignores.
-            os.link(f"/proc/self/fd/{fd}", path, src_dir_fd=fd, follow_symlinks=True)
+            os.link(f"/proc/self/fd/{fd}", path, follow_symlinks=True)
         except OSError:
             return False
         system.sync(fd)  # A file system such as Btrfs may skip the metadata of a file that has no links.

@@ -55,7 +55,7 @@ class ClockCallers:
         global_names = [name for name in frame.f_code.co_names if name in frame.f_globals]
         self._lookups += [partial(frame.f_globals.get, name) for name in global_names]
         values = {name: frame.f_globals[name] for name in global_names}
-        for name, value in frame.f_locals.items():
+        for name, value in dict(frame.f_locals).items():
             values[name] = value
             try:
                 self._lookups.append(weakref.ref(value))

@@ -272,7 +272,7 @@ _FUNCTIONS: Final[dict[ModuleType, dict[str, Function]]] = {
     _thread: {"start_new_thread": _reject_thread, "start_joinable_thread": _reject_thread},
 }
 
-# Some functions only exist on some systems or Python versions.
+# Some functions only exist on some systems.
 STAND_INS: Final = {
     (module, name): StandIn(module, name, replacement)
     for module, replacements in _FUNCTIONS.items()

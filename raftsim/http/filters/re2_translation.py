@@ -78,8 +78,6 @@ def anchors_agree(pattern: str, value: str) -> bool:
     """Return whether the pattern's anchors are certain to match at the same positions of `value` in both engines."""
     if "$" in pattern and value.endswith("\n"):  # In Python, `$` also matches before a final newline.
         return False
-    if r"\B" in pattern and not value:  # This depends on the Python version.
-        return False
     return value.isascii() or r"\b" not in pattern.lower()  # RE2's words consist of ASCII characters.
 
 

@@ -148,7 +148,6 @@ def test_https_through_a_proxy(mutual: int, pki: Pki, command: Command) -> None:
         proxy.join()
     assert (code, err) == (0, "")
     assert "n1.global" in out
-    asked = [head.replace(b"HTTP/1.0", b"HTTP/1.1") for head in asked]  # The version depends on Python's.
     assert asked == [b"CONNECT nomad.invalid:4646 HTTP/1.1\r\nHost: nomad.invalid:4646\r\n\r\n"] * 2
 
 
