@@ -17,7 +17,7 @@ import msgpack
 import msgspec
 from msgspec import inspect as types
 
-from raftsim.replicated.hints import DICTS, builtin_equivalent
+from raftsim.replicated.hints import DICTS, FROZEN_DICT, builtin_equivalent
 from raftsim.replicated.shapes import Shape
 
 SCALARS: Final = frozenset((type(None), bool, int, float, str, bytes))
@@ -103,7 +103,7 @@ def scalars_in(value: Any) -> Iterator[Any]:
     """Yield every key and value that isn't a collection or a dataclass."""
     if is_dataclass(value):
         value = [getattr(value, field.name) for field in fields(value)]
-    if isinstance(value, (*DICTS, list, tuple, set, frozenset, deque)):
+    if isinstance(value, dict | FROZEN_DICT | list | tuple | set | frozenset | deque):
         for item in value.items() if isinstance(value, DICTS) else value:
             yield from scalars_in(item)
     else:

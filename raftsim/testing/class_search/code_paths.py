@@ -12,7 +12,7 @@ from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple
 
 from raftsim.machine.user_errors import USER_ERRORS, is_users_module
-from raftsim.replicated.hints import DICTS
+from raftsim.replicated.hints import FROZEN_DICT
 
 _MAX_LINES: Final = 2000  # Tracing would slow down a long loop.
 _CONSTANT_TYPES: Final = (int, float, str, Decimal, date, timedelta)
@@ -82,7 +82,7 @@ def _with_nested(code: CodeType) -> Iterator[CodeType]:
 
 
 def _constants(value: Any) -> Iterator[Any]:
-    for item in value if isinstance(value, (tuple, list, set, frozenset, *DICTS)) else [value]:
+    for item in value if isinstance(value, tuple | list | set | frozenset | dict | FROZEN_DICT) else [value]:
         is_message = isinstance(item, str) and (" " in item or "<" in item or len(item) > _MAX_CONSTANT_CHARS)
         if isinstance(item, _CONSTANT_TYPES) and not isinstance(item, bool) and not is_message:
             yield item
