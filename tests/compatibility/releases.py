@@ -12,9 +12,10 @@ import pytest
 from tests.compatibility.stored import HERE
 
 REPOSITORY = HERE.parents[1]
-RELEASE_COMMITS = ("d331539", "693641c2", "f72e7d9f", "71616699", "26c18acb", "dee8deda", "2bd6d195")  # oldest first
+# Oldest first
+RELEASE_COMMITS = ("d331539", "693641c2", "f72e7d9f", "71616699", "26c18acb", "dee8deda", "2bd6d195", "edce2bdec")
 # A release can't list its own commit, so its manual comes from an earlier commit until then. No test upgrades from it.
-CANDIDATE_COMMITS = ("8e799e862",)
+CANDIDATE_COMMITS = ()
 MANUAL_COMMITS = (*RELEASE_COMMITS, *CANDIDATE_COMMITS)
 
 
