@@ -18,8 +18,9 @@ import sys
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
@@ -31,8 +32,10 @@ from tests.docs.compare import agrees, counts_agree, normal, pattern
 from tests.docs.pages import INTERRUPT, REPOSITORY, Block, Command, blocks
 from tests.docs.shell import COMMAND_TIMEOUT_S, Shell, Terminal
 from tests.isolation.decoy import Decoy
+from tests.polling import TimedOut, wait_until
 
 SHOWN_HOME = "/home/you"
+HELPER_EXIT_S = 10.0
 # No example uses pytest-asyncio, which warns unless a project configures it.
 WARNINGS_AS_ERRORS = {"PYTHONWARNINGS": "error", "PYTEST_ADDOPTS": "-W error -p no:asyncio"}
 _FIRST = 4646
@@ -120,7 +123,10 @@ class Player:
         for folder in sorted(self._state.glob("clusters/*")):
             left.append(f"cluster {folder.name}")
             LocalCluster.open(folder, adapter_of=adapter_of).destroy()
-        for pid in _processes_of(f"HOME={self._home}", self._work):
+        processes = partial(_processes_of, f"HOME={self._home}", self._work)
+        with suppress(TimedOut):  # The helpers of `multiprocessing` exit just after the command that started them.
+            wait_until(lambda: not processes(), within_s=HELPER_EXIT_S)
+        for pid in processes():
             left.append(f"process {pid}")
             os.kill(pid, signal.SIGKILL)
         return left
