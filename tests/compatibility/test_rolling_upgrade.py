@@ -9,6 +9,7 @@ import re
 import shutil
 import signal
 import sys
+import urllib.error
 import urllib.request
 from collections import Counter
 from contextlib import AsyncExitStack
@@ -72,6 +73,9 @@ class UpgradedServer:
         try:
             with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
                 return json.loads(response.read() or "{}")
+        except urllib.error.HTTPError as refusal:
+            refusal.close()
+            return None
         except OSError:
             return None
 
