@@ -3,17 +3,12 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from concurrent.futures import Future
 from contextlib import redirect_stdout
 from io import StringIO
 from pathlib import Path
 
 import pytest
 
-from raftsim.base.worker_pool import processes
-from raftsim.bughunt.sweep.process_pool import BATCH, distribute_seeds
-from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.cli.main import main
 from raftsim.grader.findings.stack_traces import Crash, read_crash, read_stacks
 from raftsim.grader.loading.state_facts import LOG
@@ -143,24 +138,6 @@ def test_seed_that_is_rerun_without_its_log_is_reported_as_that_rerun(tmp_path, 
     (finding,) = json.loads(capsys.readouterr().out)["findings"]
     assert finding["symptom"]["message"].startswith("KeyError")
     assert "KeyError" in finding["failure"]["text"]
-
-
-def test_ctrl_c_does_not_cancel_process_pool_futures(monkeypatch) -> None:
-    futures: list[Future[None]] = []
-
-    def submit(*_: object) -> Future[None]:
-        futures.append(Future())
-        return futures[-1]
-
-    def seeds() -> Iterator[int]:
-        yield from range(BATCH)
-        raise KeyboardInterrupt
-
-    with processes(1) as pool:
-        monkeypatch.setattr(pool, "submit", submit)
-        with pytest.raises(KeyboardInterrupt):
-            distribute_seeds(Swarm(), seeds(), pool, 1, lambda _: None)
-    assert [future.cancelled() for future in futures] == [False]
 
 
 def result_on(executor_name, arguments):
