@@ -8,7 +8,7 @@ import signal
 from concurrent.futures import (
     ProcessPoolExecutor,
 )
-from multiprocessing import active_children, connection, parent_process
+from multiprocessing import active_children, connection, get_context, parent_process
 from threading import Thread
 from types import TracebackType
 from typing import Final
@@ -32,7 +32,9 @@ class WorkerPool(ProcessPoolExecutor):
 
 def processes(count: int) -> ProcessPoolExecutor:
     """Return a pool of `count` workers that ignore Ctrl-C and exit with this process, even if it's killed."""
-    return WorkerPool(min(count, _WINDOWS_WORKERS) if system.IS_WINDOWS else count, initializer=_init_worker)
+    workers = min(count, _WINDOWS_WORKERS) if system.IS_WINDOWS else count
+    # Python's default, the fork server, needs a socket in TMPDIR, and fails if that makes the socket's path too long.
+    return WorkerPool(workers, mp_context=get_context("spawn"), initializer=_init_worker)
 
 
 def _init_worker() -> None:
@@ -41,7 +43,7 @@ def _init_worker() -> None:
     owner = parent_process()
     assert owner is not None, "not running in a worker process"
     if not system.die_with_parent() or os.getppid() != owner.pid:
-        # With the `forkserver` start method, workers are children of the fork server, and they keep it alive.
+        # The system can't end this process with its parent, or the parent has already exited.
         Thread(target=_exit_with, args=(owner.sentinel,), daemon=True).start()
 
 

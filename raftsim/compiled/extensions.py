@@ -15,6 +15,7 @@ import sys
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from multiprocessing import get_context
 from pathlib import Path
 from typing import Any, Final
 
@@ -118,7 +119,7 @@ def _profile_copy(full_package: str) -> set[Function]:
 
 
 def main(directory: str, full_package: str, compiler_options: Sequence[str]) -> None:
-    with ProcessPoolExecutor(1) as second_core:
+    with ProcessPoolExecutor(1, get_context("spawn")) as second_core:
         hot_functions = second_core.submit(_profile_copy, full_package)
         extensions = _generate_c()
     command = _Build(Distribution({"name": PACKAGE, "ext_modules": extensions}))

@@ -11,6 +11,7 @@ import time
 from concurrent.futures import Executor, Future
 from concurrent.futures.process import BrokenProcessPool
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
@@ -94,12 +95,9 @@ def _plain(tally: Tally) -> object:
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
-def test_workers_exit_when_the_sweep_is_killed(method: str) -> None:
-    """With `forkserver`, Python's default, the workers aren't children of the sweep."""
+def test_workers_exit_when_the_sweep_is_killed() -> None:
     code = (
-        "import multiprocessing, os, time; from raftsim.base.worker_pool import processes\n"
-        f"multiprocessing.set_start_method({method!r})\n"
+        "import os, time; from raftsim.base.worker_pool import processes\n"
         "with processes(1) as pool:\n    print(pool.submit(os.getpid).result(), flush=True)\n    time.sleep(600)\n"
     )
     with subprocess.Popen([sys.executable, "-c", code], stdout=subprocess.PIPE, text=True) as sweep:
@@ -107,6 +105,15 @@ def test_workers_exit_when_the_sweep_is_killed(method: str) -> None:
         worker = ProcessId.of(int(sweep.stdout.readline()))
         sweep.kill()
     assert worker is None or worker.wait(60)
+
+
+def test_workers_start_if_the_temporary_directory_has_a_long_path() -> None:
+    """With a path of 78 characters, Python wrongly expects that a socket's name still fits."""
+    code = "from raftsim.base.worker_pool import processes\nwith processes(1) as pool: print(pool.submit(int).result())"
+    with TemporaryDirectory(dir="/tmp") as parent:
+        directory = f"{parent}/".ljust(78, "x")
+        os.mkdir(directory)
+        assert subprocess.check_output([sys.executable, "-c", code], env=os.environ | {"TMPDIR": directory}) == b"0\n"
 
 
 def test_ctrl_c_kills_running_jobs() -> None:

@@ -34,7 +34,7 @@ def live(test):
 
 def rehearsed(directory, head, do, *, prefix=(), **variables):
     """Run the command, check that it leaves no files behind, and return its exit code and JSON output."""
-    scratch = directory / "scratch"  # Python creates its fork server's socket in here.
+    scratch = directory / "scratch"
     scratch.mkdir()
     flags = [f"-on={head['cluster']['product']}", f"-do={do}", "-runbook", "-json", *QUICK]
     done = subprocess.run(
