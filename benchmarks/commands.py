@@ -120,6 +120,8 @@ def measure_interleaved(checkouts: Sequence[Checkout], command_args: Sequence[st
                 exited, status, usage = os.wait4(process.pid, os.WNOHANG)
                 if exited:
                     running.pop(checkout).returncode = status
+                    with suppress(ProcessLookupError):  # The helpers of `multiprocessing` would stay paused forever.
+                        os.killpg(process.pid, signal.SIGKILL)
                     if status:
                         raise BenchmarkError(
                             f"raftsim {command_args[0]} failed in the {checkout.folder.name!r} checkout"
