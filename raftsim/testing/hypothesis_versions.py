@@ -14,7 +14,7 @@ from typing import Any, Final
 import hypothesis.strategies
 from hypothesis.errors import HypothesisException, InvalidArgument
 
-MINIMUM: Final = (6, 5)  # the first with `Phase.explain`
+MINIMUM: Final = (6, 46)  # Older versions import `sre_constants`, which Python 3.15 removed.
 # Older versions only select characters by category, and can't limit those that match a pattern.
 HAS_ALPHABETS: Final = "alphabet" in inspect.signature(hypothesis.strategies.from_regex).parameters
 
