@@ -48,7 +48,7 @@ def measure_startup(browser: Browser, site: Path, name: str) -> Row:
         files = {path.partition("?")[0].strip("/") or "index.html" for path in Quiet.asked}
         row = {
             "site": name,
-            "megabytes": sum(len(gzip.compress((site / file).read_bytes())) for file in files) / 1e6,
+            "megabytes": sum(len(gzip.compress((site / file).read_bytes(), 9)) for file in files) / 1e6,
             "cold_s": cold_s,
             "warm_s": warm_s,
             "site_frames_per_s": FRAMES_DRAWN / page.evaluate(FRAMES, FRAMES_DRAWN),

@@ -64,4 +64,4 @@ def _write_runs(site: Path, show_progress: Callable[[str], None]) -> None:
         show_progress(f"simulating run {number} of {len(runs)}: {name}")
         trace = site / "tour" / f"{name}.jsonl.gz"
         trace.parent.mkdir(parents=True, exist_ok=True)
-        trace.write_bytes(gzip.compress(tour_trace(name) or b"", mtime=0))
+        trace.write_bytes(gzip.compress(tour_trace(name) or b"", compresslevel=9, mtime=0))

@@ -89,7 +89,7 @@ async def test_file_url_shows_web_server_hint(visit: Visit, host: Path) -> None:
 async def test_site_size_limits(host: Path) -> None:
     site = host / PATH
     sizes = {
-        name: len(data if name.endswith(".gz") else gzip.compress(data))
+        name: len(data if name.endswith(".gz") else gzip.compress(data, compresslevel=9))
         for path in site.rglob("*")
         if path.is_file()
         for name, data in [(str(path.relative_to(site)), path.read_bytes())]

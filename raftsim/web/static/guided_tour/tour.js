@@ -51,7 +51,8 @@ export class Tour {
     byId("tour-lessons").replaceChildren(
       ...course.lessons.map(({ title }, index) => {
         const click = () => void this.go(index, 0);
-        return h("li", {}, h("button", { type: "button", title, "aria-label": title, click }, index + 1));
+        const label = `${index + 1}. ${title}`;
+        return h("li", {}, h("button", { type: "button", title, "aria-label": label, click }, index + 1));
       }),
     );
   }
