@@ -119,6 +119,7 @@ def _profile_copy(full_package: str) -> set[Function]:
 
 
 def main(directory: str, full_package: str, compiler_options: Sequence[str]) -> None:
+    # The default start method can fail with a long TMPDIR (see base/worker_pool.py).
     with ProcessPoolExecutor(1, get_context("spawn")) as second_core:
         hot_functions = second_core.submit(_profile_copy, full_package)
         extensions = _generate_c()
