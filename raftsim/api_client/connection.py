@@ -141,11 +141,14 @@ class Connection:
 class _Response(HTTPResponse):
     """A response that must arrive before a deadline."""
 
+    # Ctrl-C can interrupt `__init__`. The finalizer then prints a traceback unless `fp` is either None or still open.
+    fp: BufferedReader = None  # type: ignore[assignment]
+
     def __init__(self, deadline: Deadline, sock: socket.socket, debuglevel: int = 0, method: str | None = None) -> None:
         super().__init__(sock, debuglevel, method)
         self._reader = DeadlineReader(sock, deadline)
-        self.fp.close()
-        self.fp = BufferedReader(self._reader)
+        original, self.fp = self.fp, BufferedReader(self._reader)
+        original.close()
 
     def begin(self) -> None:
         """Read the status line and headers of the final response."""

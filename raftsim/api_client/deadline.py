@@ -52,5 +52,6 @@ class DeadlineReader(RawIOBase):
         return size
 
     def close(self) -> None:
-        self._file.close()
+        if hasattr(self, "_file"):  # The finalizer also calls this if Ctrl-C interrupted `__init__`.
+            self._file.close()
         super().close()
