@@ -78,7 +78,7 @@ ask(function next() {
     ask(next);
 });
 """
-SHOWN_AS_DOWN: Final = "(name) => document.querySelector(`.server.down[aria-label^='${name},']`) && Date.now()"
+SHOWN_AS_DOWN: Final = "(name) => document.querySelector(`.server.down[data-name='${name}']`) && Date.now()"
 
 
 def measure_seek(browser: Browser, trace: Path, events: int) -> Iterator[Row]:
@@ -142,7 +142,7 @@ def measure_kill(browser: Browser, trials: int) -> Iterator[Row]:
                     leader = cluster.await_leader(TIMEOUT_MS / 1000)
                     if leader is None:
                         raise BenchmarkError("no leader was elected")
-                    page.wait_for_selector(f".server.leader[aria-label^='{leader.name},']")
+                    page.wait_for_selector(f".server.leader[data-name='{leader.name}']")
                     page.keyboard.press("l")  # The web UI may still be showing the last election in slow motion.
                     killed_at = time.time()
                     cluster.kill(leader.name)

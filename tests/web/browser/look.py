@@ -27,22 +27,12 @@ def _axe() -> str:
     return (files("axe_playwright_python") / "axe.min.js").read_text()
 
 
-def _is_known_gap(rule: str, html: str) -> bool:
-    """A server in the diagram is named by its name and status, although it also shows its term and its last write."""
-    return rule == "label-content-name-mismatch" and html.startswith('<g role="button" data-name=')
-
-
 async def assert_accessible(page: Page, rules: Sequence[str] = RULES) -> None:
     """Assert that axe finds no problems. `rules` lists rules or groups of rules."""
     if not await page.evaluate("'axe' in window"):
         await page.evaluate(_axe())
     found = await page.evaluate(RUN, rules)
-    faults = [
-        f"{rule['id']}: {node['html']} {node['failureSummary']}"
-        for rule in found
-        for node in rule["nodes"]
-        if not _is_known_gap(rule["id"], node["html"])
-    ]
+    faults = [f"{rule['id']}: {node['html']} {node['failureSummary']}" for rule in found for node in rule["nodes"]]
     assert not faults, "\n".join(faults)
 
 

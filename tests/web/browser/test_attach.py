@@ -54,5 +54,5 @@ async def test_servers_that_were_down_or_are_added_later(visit: Visit) -> None:
             await page.get_by_role("button", name=re.compile("^n4, ")).click()
             await page.get_by_role("button", name="Add as non-voter").click()
             await expect(page.get_by_role("button", name="Promote to voter")).to_be_visible()
-            await expect(page.get_by_role("button", name="n3, down").locator(".term")).to_have_text("?")
+            await expect(page.locator('.server.down[data-name="n3"] .term')).to_have_text("?")
             await visit.leave()

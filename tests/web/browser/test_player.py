@@ -211,7 +211,7 @@ async def test_no_animation_with_reduced_motion(visit: Visit, address: str) -> N
 async def assert_table_matches_diagram(page: Page) -> None:
     await expect(page.get_by_role("table", name="Server status")).to_be_in_viewport()
     rows = [await row.locator("th, td").all_inner_texts() for row in await page.locator("#servers tr:has(td)").all()]
-    pictures = [await found.get_attribute("aria-label") for found in await page.locator(".server").all()]
+    pictures = [await found.get_attribute("aria-label") for found in await page.locator(".server .shape").all()]
     assert [", ".join(row[:2]) for row in rows] == pictures
     assert [row[2] for row in rows] == await page.locator(".server .term").all_text_contents()
 

@@ -215,7 +215,7 @@ export class ActionsPanel {
     const server = event.target instanceof Element && event.target.closest(".server");
     if (!server || (event instanceof KeyboardEvent && event.key !== "Enter")) return;
     event.preventDefault();
-    if (event.type === "contextmenu" && server.getAttribute("aria-pressed") !== "true") {
+    if (event.type === "contextmenu" && !server.classList.contains("chosen")) {
       server.dispatchEvent(new MouseEvent("click", { bubbles: true }));
     }
     this.#focusServer = server.getAttribute("data-name") ?? "";

@@ -191,8 +191,6 @@ export class ClusterDiagram {
     const role = server.up ? server.role : "down";
     setAttributes(parts.group, {
       transform: `translate(${place.x} ${place.y})`,
-      "aria-pressed": String(chosen),
-      "aria-label": `${name}, ${statusText(server, signs)}${removed ? ", removed" : ""}`,
       class: classNames(
         "server",
         role,
@@ -207,7 +205,11 @@ export class ClusterDiagram {
       transform: `translate(${place.label.x} ${place.label.y})`,
       class: classNames("label", ["before", "", "after"][place.label.side + 1], place.label.y < 0 && "above"),
     });
-    setAttributes(parts.shape, { d: SHAPES[server.role] });
+    setAttributes(parts.shape, {
+      d: SHAPES[server.role],
+      "aria-pressed": String(chosen),
+      "aria-label": `${name}, ${statusText(server, signs)}${removed ? ", removed" : ""}`,
+    });
     setText(parts.term, inside);
     setAttributes(parts.last, { width: (GAUGE_WIDTH * server.log.last) / end });
     setAttributes(parts.commit, { width: (GAUGE_WIDTH * Math.min(server.commit, server.log.last)) / end });
@@ -301,11 +303,12 @@ function serverElements(name, choose) {
   const parts = {
     body: svg("g"),
     label: svg("g"),
-    shape: svg("path", { class: "shape" }),
+    // Screen readers skip the contents of a button, so the term and the last write must stay outside it.
+    shape: svg("path", { class: "shape", role: "button", tabindex: 0 }),
     term: svg("text", { class: "term", y: 11 }),
-    mark: svg("text", { class: "mark", x: 27, y: -20 }),
-    name: svg("text", { class: "name", y: -3 }),
-    role: svg("text", { class: "role", y: 13 }),
+    mark: svg("text", { class: "mark", x: 27, y: -20, "aria-hidden": "true" }),
+    name: svg("text", { class: "name", y: -3, "aria-hidden": "true" }),
+    role: svg("text", { class: "role", y: 13, "aria-hidden": "true" }),
     value: svg("text", { class: "value" }),
     last: svg("rect", { class: "last", ...gauge }),
     commit: svg("rect", { class: "commit", ...gauge }),
@@ -313,9 +316,7 @@ function serverElements(name, choose) {
   };
   const { body, label, shape, term, mark, role, last, commit, badges } = parts;
   const group = svg("g", {
-    role: "button",
     "data-name": name,
-    tabindex: 0,
     click: choose,
     keydown: (event) => {
       if (event.key === "Enter") choose();

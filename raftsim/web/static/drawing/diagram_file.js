@@ -6,6 +6,7 @@ const STYLE_PROPERTIES = [
   ...["fill", "fill-opacity", "stroke", "stroke-width", "stroke-dasharray", "stroke-linecap", "stroke-opacity"],
   ...["font-family", "font-size", "font-weight", "text-anchor", "text-decoration", "paint-order", "opacity", "display"],
 ];
+const PAGE_ATTRIBUTES = ["class", "role", "tabindex", "aria-label", "aria-pressed", "aria-hidden"];
 
 /** Download an SVG element as a file. @param {SVGSVGElement} picture @param {string} name */
 export function saveSvg(picture, name) {
@@ -20,7 +21,7 @@ export function styledCopy(element) {
   for (const [index, original] of [element, ...element.querySelectorAll("*")].entries()) {
     const style = getComputedStyle(original);
     for (const name of STYLE_PROPERTIES) copies[index].setAttribute(name, style.getPropertyValue(name));
-    for (const name of ["class", "role", "tabindex", "aria-label", "aria-pressed"]) copies[index].removeAttribute(name);
+    for (const name of PAGE_ATTRIBUTES) copies[index].removeAttribute(name);
   }
   return copy;
 }
