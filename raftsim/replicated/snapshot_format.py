@@ -28,7 +28,7 @@ from typing import Any, Final, SupportsBytes, Union, get_args, get_origin
 from raftsim.machine.value_count import check_value_count
 from raftsim.replicated.field_defaults import defaults_of, with_defaults
 from raftsim.replicated.hints import DICTS, builtin_equivalent, hints_of, unaliased
-from raftsim.replicated.values import codec_of, pack, to_builtins, to_plain, unpack
+from raftsim.replicated.values import codec_of, pack, to_plain, unpack
 
 MAX_RECORD_VALUES: Final = 1 << 20  # Only a value whose type can't be split comes near this.
 MAX_SPLIT_DEPTH: Final = 150  # Restoring must not overflow the stack, which is deeper than when saving.
@@ -215,7 +215,7 @@ def _is_small(value: object) -> bool:
 
 def _draft(tag: int, value: object, hint: Any, path: str) -> _Draft:
     try:
-        return _Draft(tag, pack(to_builtins(value)), hint, path)
+        return _Draft(tag, pack(codec_of(hint).to_draft(value)), hint, path)
     except (TypeError, ValueError) as error:
         raise ValueError(f"{path}: {error}") from error
 

@@ -33,15 +33,22 @@ class Codec:
         self.shape = Shape(hint)
         self.has_bytes = self.shape.contains(types.BytesType, types.ByteArrayType, types.MemoryViewType)
         self._may_have_sets = self.shape.contains(types.SetType, types.FrozenSetType, types.AnyType)
+        self._has_any = self.shape.contains(types.AnyType)
 
     def to_plain(self, value: object) -> Any:
         """Validate a value, and return it as plain data. Raises TypeError or ValueError."""
         if type(value) is self._scalar:
             return value
-        return self.normalize(to_builtins(value), exactly=False)
+        return self.normalize(self.to_draft(value), exactly=False)
+
+    def to_draft(self, value: object) -> Any:
+        """Copy a value as plain data for `normalize`. Raises TypeError or ValueError if it can't be stored."""
+        draft = to_builtins(value)
+        # Under `Any`, `normalize` can't tell that a list was a set, so the set has to be sorted now.
+        return to_plain(value) if self._has_any else draft
 
     def normalize(self, given: object, *, exactly: bool) -> Any:
-        """Validate the result of `to_builtins`, and return the plain data that every server would have for it.
+        """Validate the result of `to_draft`, and return the plain data that every server would have for it.
 
         For example, a server with 0 in a float field must agree with one that restored 0.0. With `exactly`, it's an
         error to lose a field, as happens to an instance of a subclass.

@@ -131,6 +131,15 @@ def test_a_set_inside_a_frozendict_is_sorted():
     assert codec.to_plain(frozendict(tags=frozenset("hgfedcba"))) == {"tags": list("abcdefgh")}
 
 
+@pytest.mark.parametrize("size", [8, 5000])
+@pytest.mark.parametrize("hint", [Any, dict[str, Any]])
+def test_a_set_under_any_is_sorted(hint, size):
+    names = [f"{number:04}" for number in range(size)]
+    state = box(hint, {"tags": set(names)})
+    assert restored(state, saved(state)).value == {"tags": names}
+    assert codec_of(hint).to_plain(state.value) == {"tags": names}
+
+
 def test_a_snapshot_rarely_triggers_the_garbage_collector(request):
     request.addfinalizer(partial(gc.set_threshold, *gc.get_threshold()))
     gc.set_threshold(700)
