@@ -36,10 +36,11 @@ def main(argv: Sequence[str] | None = None) -> int:
         restart_if_undecodable(args)
     configure_stdout()
     with escaping_output():
-        return _exit_code(args, is_completion=argv is None and "COMP_LINE" in os.environ)
+        return _exit_code(args, owns_process=argv is None)
 
 
-def _exit_code(args: list[str], *, is_completion: bool) -> int:
+def _exit_code(args: list[str], *, owns_process: bool) -> int:
+    is_completion = owns_process and "COMP_LINE" in os.environ
     try:
         try:
             return _complete() if is_completion else _run(args)
@@ -51,6 +52,8 @@ def _exit_code(args: list[str], *, is_completion: bool) -> int:
         print(f"raftsim: {error}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:
+        if owns_process:  # Ctrl-C can leave any object half-built, and Python prints a traceback if its cleanup fails.
+            sys.unraisablehook = lambda _: None
         return 130
     except Exception as error:  # noqa: BLE001 - users get one line, a file gets the traceback
         _report_bug(error)

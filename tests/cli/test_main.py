@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import signal
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,18 @@ from raftsim.cli.arguments.go_style_options import GoGroup
 from raftsim.cli.main import main
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment
+
+# Simulates Ctrl-C just before the standard library initializes the file object for a response.
+INTERRUPT_CONSTRUCTOR = """
+import socket, sys
+from raftsim.cli.main import main
+
+def interrupt(self, *args):
+    raise KeyboardInterrupt
+
+socket.SocketIO.__init__ = interrupt
+sys.exit(main())
+"""
 
 
 @pytest.mark.parametrize(("command", "path"), [("var list", "/v1/vars"), ("monitor", "/v1/agent/monitor")])
@@ -29,6 +42,18 @@ def test_ctrl_c_prints_nothing(stub: Stub, command: str, path: str) -> None:
         process.send_signal(signal.SIGINT)
         assert process.communicate(timeout=TIMEOUT_S) == ("", "")
     assert process.returncode == 130
+
+
+def test_ctrl_c_in_a_constructor_prints_nothing(stub):
+    done = subprocess.run(
+        [sys.executable, "-c", INTERRUPT_CONSTRUCTOR, "var", "list"],
+        capture_output=True,
+        env=environment(NOMAD_ADDR=stub.address),
+        text=True,
+        timeout=TIMEOUT_S,
+        check=False,
+    )
+    assert (done.returncode, done.stdout, done.stderr) == (130, "", "")
 
 
 @pytest.mark.parametrize("size", [1, 3_000_000])
