@@ -217,6 +217,14 @@ async def test_space_bar_pauses_after_a_click_and_activates_a_keyboard_focus(pag
 
 
 @pytest.mark.parametrize("servers", ["simulated"], indirect=True)
+async def test_click_on_a_label_focuses_its_server(page):
+    await page.locator('[data-name="n2"] .name').click()
+    server = page.get_by_role("group", name="Cluster diagram").get_by_role("button", name="n2, ")
+    await expect(server).to_have_attribute("aria-pressed", "true")
+    await expect(server).to_be_focused()
+
+
+@pytest.mark.parametrize("servers", ["simulated"], indirect=True)
 async def test_remove_button_reports_a_rollback(page: Page, servers: Servers) -> None:
     await servers.do(disk={"node": "n3", "stall": "forever"})
     await page.keyboard.press("1")

@@ -317,7 +317,10 @@ function serverElements(name, choose) {
   const { body, label, shape, term, mark, role, last, commit, badges } = parts;
   const group = svg("g", {
     "data-name": name,
-    click: choose,
+    click: () => {
+      shape.focus({ preventScroll: true }); // the click may have been on the label
+      choose();
+    },
     keydown: (event) => {
       if (event.key === "Enter") choose();
     },
