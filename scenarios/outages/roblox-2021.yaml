@@ -24,7 +24,7 @@ steps:
   - run: 5s
   - transfer: second
     within: 30s
-    retry: 90s
+    retry: 10m  # The transfer can time out while the slow disk saves its vote, and another server then wins.
   - run: 30s
   - disk: {node: [chief, second], repair: true}
   - until: {converged: true}

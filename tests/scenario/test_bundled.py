@@ -187,3 +187,9 @@ def test_disabled_fault_makes_the_run_vacuous(
     report = run_simulated(scenario, 1, no_op)
     assert report.verdict == VACUOUS, report.reason
     assert reason in report.reason
+
+
+@pytest.mark.parametrize("seed", [764490607, 5000046])
+def test_slow_server_can_lose_three_transfers_in_a_row(seed):
+    report = run_simulated(load(str(SCENARIOS / "outages" / "roblox-2021.yaml")), seed, lambda _: None)
+    assert report.verdict == PASS, report.reason
