@@ -1,5 +1,6 @@
 """A property test's storms find bugs, and stay out of the way of the test's own rules."""
 
+import re
 from random import Random
 
 import pytest
@@ -140,13 +141,17 @@ def test_examples_are_independent():
 
 @pytest.mark.hypothesis
 @pytest.mark.parametrize(
-    ("mutant", "check"), [("any-log-gets-the-vote", "election rules"), ("any-answer-confirms", "leader rules")]
+    ("mutant", "checks"),
+    [
+        ("any-log-gets-the-vote", "election rules|up-to-date votes"),  # The example decides which check fails first.
+        ("any-answer-confirms", "leader rules"),
+    ],
 )
-def test_failure_replays_as_a_scenario(mutant, check, capsys):
-    with pytest.raises(Exception, match=check) as raised:
+def test_failure_replays_as_a_scenario(mutant, checks, capsys):
+    with pytest.raises(Exception, match=checks) as raised:
         search(type("Buggy", (ClusterStateMachine,), {"mutant": mutant}), 200)
     assert replay(raised.value) == 1
-    assert check in " ".join(capsys.readouterr().out.split())
+    assert re.search(checks, str(raised.value))[0] in " ".join(capsys.readouterr().out.split())
 
 
 def test_message_loop_fails_instead_of_hanging():
