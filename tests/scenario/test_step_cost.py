@@ -1,12 +1,12 @@
 """A step takes the same work, however many steps came before it."""
 
-from cProfile import Profile
 from unittest.mock import Mock
 
 import pytest
 
 from raftsim.faults.kinds.links import ChangeLinks
 from raftsim.scenario import Cluster
+from tests.call_count import counted_calls
 
 CLIENTS = {"clients": [{"name": "app", "rate": "500/s"}]}
 LINK = {"from": "n1", "to": "n2"}
@@ -37,9 +37,9 @@ def run_rounds(cluster, run_round, numbers):
 
 
 def count_calls(cluster, run_round, numbers):
-    with Profile() as profile:
+    with counted_calls() as calls:
         run_rounds(cluster, run_round, numbers)
-    return sum(entry.callcount for entry in profile.getstats())
+    return calls.total
 
 
 @pytest.mark.parametrize("name", ROUNDS)

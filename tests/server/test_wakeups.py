@@ -12,6 +12,7 @@ from raftsim.machine.variable_commands import delete_command, put_command
 from raftsim.machine.variable_table import MAX_COMPARED_PARTS
 from raftsim.machine.variables import TOPIC, Variables
 from raftsim.server.change_events import ANY, MAX_BATCHES, EventFilter
+from tests.call_count import collector_paused
 from tests.server.watched_cluster import Stream, WatchedCluster, events_of
 
 IDLE_QUERIES = {
@@ -38,11 +39,12 @@ def lines_per_write(cluster):
 
     cluster.write(put("busy/variable"))
     previous = sys.gettrace()
-    sys.settrace(count)
-    try:
-        cluster.write(put("busy/variable"))
-    finally:
-        sys.settrace(previous)
+    with collector_paused():
+        sys.settrace(count)
+        try:
+            cluster.write(put("busy/variable"))
+        finally:
+            sys.settrace(previous)
     return lines
 
 

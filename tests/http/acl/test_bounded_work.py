@@ -3,13 +3,13 @@
 Work is measured in function calls, which don't depend on the speed of the machine.
 """
 
-import sys
 from functools import partial
 from urllib.parse import quote
 
 import pytest
 
 from raftsim.http.go_json import MAX_VALUES, encode
+from tests.call_count import counted_calls
 from tests.http.acl import simulated
 from tests.http.acl.simulated import SimulatedAclCluster
 
@@ -22,16 +22,12 @@ def measured(cluster, *request, **options):
     """Return the reply to a request, and the calls in each of its handler's steps and slices."""
     counts = []
 
-    def on_event(_frame, event, _argument):
-        counts[-1] += event in ("call", "c_call")
-
     def counted(function, *args):
-        counts.append(0)
-        sys.setprofile(on_event)
         try:
-            return function(*args)
+            with counted_calls() as calls:
+                return function(*args)
         finally:
-            sys.setprofile(None)
+            counts.append(calls.total)
 
     def run_slices(work):
         try:
