@@ -118,5 +118,6 @@ CASES: Final = (
     # Property tests and sweeps. Hypothesis keeps every example's choices, but a sweep only needs its totals.
     Case("examples", "A property test", "examples", (10, 100), searches.run_examples, 10),
     Case("rules", "A property test", "writes per rule", (150, 1500), searches.run_long_examples, 10),
-    Case("seeds", "`sweep`", "seeds", (200, 2000), searches.sweep_seeds, 10, memory_need=1),
+    # Garbage accumulates until the first full collection, after about 350 seeds, so both sizes must include one.
+    Case("seeds", "`sweep`", "seeds", (500, 5000), searches.sweep_seeds, 10, memory_need=1),
 )
