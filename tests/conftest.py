@@ -62,6 +62,13 @@ def unusual_interpreter(tmp_path_factory: pytest.TempPathFactory, monkeypatch: p
     monkeypatch.setattr(sys, "path", [*sys.path, directory, None, b"bytes"])
 
 
+@pytest.fixture
+def caplog(caplog: pytest.LogCaptureFixture) -> pytest.LogCaptureFixture:
+    """Collect earlier tests' garbage first, because asyncio logs an error when it finalizes a failed future."""
+    gc.collect()
+    return caplog
+
+
 @pytest.fixture(autouse=True)
 def _default_colors() -> None:
     """Keep `-force-color` in one test from coloring the output of the next."""

@@ -74,7 +74,9 @@ class Bench:
         self.failures: list[str] = []
         self.threads: set[int] = set()
         self.disk = DiskThreads(self.data, self, self._failed)
+        earlier = set(threading.enumerate())
         self.disk.start()
+        self.started = set(threading.enumerate()) - earlier
 
     def submit(self, *seqs: int) -> None:
         for seq in seqs:
@@ -224,4 +226,4 @@ async def test_stop_finishes_submitted_work_and_abandons_a_snapshot(bench: Bench
     assert bench.data.batches == [[1], [2, 3]]
     assert bench.done == [1, 3]
     assert (bench.saved, bench.failures) == ([], [])
-    assert not {thread.name for thread in threading.enumerate()} & {"disk", "snapshot", "chunk"}
+    assert {thread.name for thread in bench.started if not thread.is_alive()} == {"disk", "snapshot", "chunk"}

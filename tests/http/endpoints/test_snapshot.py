@@ -8,6 +8,7 @@ import io
 import os
 import sys
 import threading
+from collections import Counter
 from collections.abc import AsyncIterator, Callable, Iterator
 from hashlib import sha256
 from pathlib import Path
@@ -69,10 +70,10 @@ def open_files() -> list[str]:
 @pytest.fixture(autouse=True)
 async def no_leaks() -> AsyncIterator[None]:
     """Check that no task or open file outlives the server."""
-    before = len(open_files())
+    before = Counter(open_files())
     yield
     assert asyncio.all_tasks() == {asyncio.current_task()}
-    assert len(open_files()) == before
+    assert Counter(open_files()) <= before  # An earlier test's file may close at any time.
 
 
 def restored_state(agent: FakeAgent) -> bytes:
