@@ -8,6 +8,7 @@ import os
 from asyncio.subprocess import Process
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, closing, suppress
+from io import FileIO
 from typing import Final, NamedTuple, TypeVar, cast
 
 from raftsim.base.child_interpreter import launching_worker
@@ -23,12 +24,12 @@ WhenHalfClosed = Callable[[Callable[[], object] | None], None]  # see `ClientCon
 MAX_WORKERS: Final = 4
 # A client that has disconnected looks the same as one that has half-closed its connection and still wants a response.
 MAX_HALF_CLOSED_S: Final = 5.0
+_READ_BYTES: Final = 1 << 16
 
 
 class _Worker(NamedTuple):
     process: Process
-    responses: asyncio.StreamReader
-    transport: asyncio.ReadTransport
+    responses: FileIO
 
 
 class WorkerPool:
@@ -91,17 +92,9 @@ class WorkerPool:
 
 
 async def _start_worker() -> _Worker:
-    responses = asyncio.StreamReader()
     with launching_worker("raftsim.http.filters.worker:main", os.getpid(), MAX_CPU_S) as launch:
-        transport, _ = await asyncio.get_running_loop().connect_read_pipe(
-            lambda: asyncio.StreamReaderProtocol(responses), launch.responses
-        )
-        try:
-            process = await asyncio.create_subprocess_exec(*launch.command, **launch.options)
-        except BaseException:
-            transport.close()
-            raise
-    return _Worker(process, responses, transport)
+        os.set_blocking(launch.responses.fileno(), False)
+        return _Worker(await asyncio.create_subprocess_exec(*launch.command, **launch.options), launch.responses)
 
 
 @asynccontextmanager
@@ -121,7 +114,7 @@ async def _exchange(worker: _Worker, batch: Batch) -> list[bool]:
     names = [name for name in batch.fields.names if name in batch.expression]
     records = [{name: record[name] for name in names} for record in batch.records]
     worker.process.stdin.write(json.dumps([batch.expression, batch.fields, records]).encode() + b"\n")
-    line = await worker.responses.readline()
+    line = await _read_response(worker.responses)
     if not line.endswith(b"\n"):
         if not ran_out_of_time(exit_code := await worker.process.wait()):
             raise HttpError(500, f"the filter's process exited with code {exit_code}")
@@ -134,8 +127,30 @@ async def _exchange(worker: _Worker, batch: Batch) -> list[bool]:
     return response
 
 
+async def _read_response(pipe: FileIO) -> bytes:
+    """Return the next line, which is incomplete if the worker has exited.
+
+    This avoids `connect_read_pipe`, because uvloop closes such a pipe's descriptor twice. The second time, the number
+    may belong to a connection or to the log.
+    """
+    loop = asyncio.get_running_loop()
+    readable = asyncio.Event()
+    line = b""
+    loop.add_reader(pipe.fileno(), readable.set)
+    try:
+        while not line.endswith(b"\n") and (piece := pipe.read(_READ_BYTES)) != b"":
+            if piece is None:
+                readable.clear()
+                await readable.wait()
+            else:
+                line += piece
+    finally:
+        loop.remove_reader(pipe.fileno())
+    return line
+
+
 async def _kill(worker: _Worker) -> None:
-    worker.transport.close()
+    worker.responses.close()
     with suppress(ProcessLookupError):
         worker.process.kill()
     await worker.process.communicate()

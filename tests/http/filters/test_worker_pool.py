@@ -92,6 +92,29 @@ async def test_canceled_request_kills_its_worker(pool, started):
     assert worker.returncode is not None
 
 
+@pytest.mark.linux
+@pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
+@pytest.mark.parametrize("iterations", range(1, 12))
+def test_cancellation_at_any_point_closes_only_the_workers_files(new_loop, iterations):
+    async def cancel_and_open_files(files):
+        pool = worker_pool.WorkerPool(TimeSlices(), enabled=True)
+        slow = asyncio.create_task(select(pool, ENDLESS, LONG))
+        for _ in range(iterations):
+            await asyncio.sleep(0)
+        slow.cancel()
+        for _ in range(20):  # Like new connections, these reuse the numbers of the files that were just closed.
+            await asyncio.sleep(0)
+            files += [os.open(os.devnull, os.O_RDONLY) for _ in range(4)]
+        with pytest.raises(asyncio.CancelledError):
+            await slow
+
+    files = []
+    with asyncio.Runner(loop_factory=new_loop) as runner:
+        runner.run(cancel_and_open_files(files))
+    for fd in files:
+        os.close(fd)  # This fails if the file was already closed.
+
+
 async def test_killed_workers_are_replaced(pool, started):
     slow = asyncio.create_task(select(pool, ENDLESS, LONG))
     (await started.get()).kill()
@@ -105,7 +128,7 @@ async def test_killed_workers_are_replaced(pool, started):
 
 
 async def test_busy_worker_exits_if_its_parent_is_not_the_server(pool, monkeypatch):
-    monkeypatch.setattr(worker_pool, "os", SimpleNamespace(getpid=os.getppid))
+    monkeypatch.setattr(worker_pool, "os", SimpleNamespace(getpid=os.getppid, set_blocking=os.set_blocking))
     with pytest.raises(HttpError, match="exited with code 0"):
         await select(pool, ENDLESS, LONG)
 
