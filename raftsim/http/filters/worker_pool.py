@@ -92,6 +92,18 @@ class WorkerPool:
 
 
 async def _start_worker() -> _Worker:
+    """Start a worker. A cancellation waits for it to start and exit, because uvloop wouldn't wait for the process."""
+    launching = asyncio.create_task(_launch())
+    try:
+        await asyncio.wait([launching])
+    except asyncio.CancelledError:
+        with suppress(OSError):
+            await _kill(await launching)
+        raise
+    return launching.result()
+
+
+async def _launch() -> _Worker:
     with launching_worker("raftsim.http.filters.worker:main", os.getpid(), MAX_CPU_S) as launch:
         os.set_blocking(launch.responses.fileno(), False)
         return _Worker(await asyncio.create_subprocess_exec(*launch.command, **launch.options), launch.responses)
@@ -113,7 +125,8 @@ async def _exchange(worker: _Worker, batch: Batch) -> list[bool]:
     assert worker.process.stdin is not None
     names = [name for name in batch.fields.names if name in batch.expression]
     records = [{name: record[name] for name in names} for record in batch.records]
-    worker.process.stdin.write(json.dumps([batch.expression, batch.fields, records]).encode() + b"\n")
+    if not worker.process.stdin.is_closing():  # uvloop raises on a write to a worker that has exited.
+        worker.process.stdin.write(json.dumps([batch.expression, batch.fields, records]).encode() + b"\n")
     line = await _read_response(worker.responses)
     if not line.endswith(b"\n"):
         if not ran_out_of_time(exit_code := await worker.process.wait()):

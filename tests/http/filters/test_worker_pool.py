@@ -94,8 +94,8 @@ async def test_canceled_request_kills_its_worker(pool, started):
 
 @pytest.mark.linux
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
-@pytest.mark.parametrize("iterations", range(1, 12))
-def test_cancellation_at_any_point_closes_only_the_workers_files(new_loop, iterations):
+@pytest.mark.parametrize("iterations", range(2, 13))
+def test_cancellation_at_any_point_releases_only_the_worker(new_loop, iterations, started):
     async def cancel_and_open_files(files):
         pool = worker_pool.WorkerPool(TimeSlices(), enabled=True)
         slow = asyncio.create_task(select(pool, ENDLESS, LONG))
@@ -107,6 +107,7 @@ def test_cancellation_at_any_point_closes_only_the_workers_files(new_loop, itera
             files += [os.open(os.devnull, os.O_RDONLY) for _ in range(4)]
         with pytest.raises(asyncio.CancelledError):
             await slow
+        assert started.get_nowait().returncode == -signal.SIGKILL
 
     files = []
     with asyncio.Runner(loop_factory=new_loop) as runner:
@@ -125,6 +126,22 @@ async def test_killed_workers_are_replaced(pool, started):
     idle.kill()
     await idle.wait()
     assert await select(pool, "a", "a") == ["a"]
+
+
+@pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
+def test_worker_that_exits_before_its_first_batch_is_reported(new_loop, monkeypatch):
+    create = asyncio.create_subprocess_exec
+
+    async def create_and_kill(*args, **options):
+        process = await create(*args, **options)
+        process.kill()
+        await process.communicate(b"")
+        return process
+
+    monkeypatch.setattr(asyncio, "create_subprocess_exec", create_and_kill)
+    pool = worker_pool.WorkerPool(TimeSlices(), enabled=True)
+    with asyncio.Runner(loop_factory=new_loop) as runner, pytest.raises(HttpError, match="process exited with code"):
+        runner.run(select(pool, "a", "a"))
 
 
 async def test_busy_worker_exits_if_its_parent_is_not_the_server(pool, monkeypatch):
