@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 
 from aiohttp import web
 
-from raftsim.http.client_connection import REQUEST_TIMEOUT, ClientConnection
+from raftsim.http.client_connection import REQUEST_TIMEOUT, ClientConnection, expire_now
 from raftsim.http.errors import HttpError, bad_request
 
 
@@ -61,15 +61,16 @@ class RequestBody:
     async def _read_timeout(self) -> AsyncIterator[None]:
         try:
             async with asyncio.timeout(self._timeout_s) as timeout:
-                self._connection.when_half_closed(lambda: timeout.reschedule(0))
+                self._connection.when_half_closed(lambda: expire_now(timeout))
                 yield
-                self._connection.when_half_closed(None)
         except TimeoutError:
             if self._connection.half_closed:
                 raise HttpError(400, "failed to read stream: unexpected EOF") from None
             raise HttpError(408, REQUEST_TIMEOUT, closes=True) from None
         except web.RequestPayloadError:
             raise bad_request() from None
+        finally:
+            self._connection.when_half_closed(None)
 
     def _too_large(self) -> HttpError:
         return HttpError(413, f"the request body is larger than {self._max_bytes} bytes", closes=True)

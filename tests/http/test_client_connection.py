@@ -10,6 +10,8 @@ import contextlib
 import random
 import resource
 import socket
+import struct
+import time
 
 import pytest
 
@@ -65,6 +67,19 @@ async def test_incomplete_body_times_out(agent: FakeAgent, sent: bytes) -> None:
     assert reply.status == "HTTP/1.1 408 Request Timeout"
     assert await client.closed() == b""
     assert not agent.asked
+    await server.stop()
+
+
+async def test_reset_as_the_body_times_out_releases_the_connection(agent, caplog):
+    limits = HttpLimits(body_s=0.3)
+    server = await started(agent, limits)
+    with socket.create_connection(("127.0.0.1", server.port)) as client:
+        client.sendall(PUT + b"Content-Length: 3\r\n\r\nab")
+        await arrived(server)
+        client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    time.sleep(limits.body_s)  # noqa: ASYNC251 - a busy event loop notices the reset and the timeout together
+    await eventually(lambda: server.connections == 0)
+    assert not caplog.records
     await server.stop()
 
 
