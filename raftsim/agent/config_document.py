@@ -9,6 +9,7 @@ from raftsim import __version__
 from raftsim.agent.config import AgentConfig
 from raftsim.agent.config_schema import SCHEDULER_ALGORITHM
 from raftsim.http.endpoints.operator_scheduler import render_config
+from raftsim.http.origin_check import ALLOW_ORIGIN, ANY
 from raftsim.http.server_interface import ApiSettings
 from raftsim.network.addresses import endpoint, join_address
 
@@ -16,11 +17,13 @@ COLLECTION_INTERVAL_S: Final = 1.0  # sampling interval for polled metrics
 
 
 def api_settings(config: AgentConfig) -> ApiSettings:
+    headers = {name.lower(): value for name, value in config.http_response_headers.items()}
     return ApiSettings(
         dev_mode=config.dev,
         bootstrap_expect=config.bootstrap_expect,
         prometheus_metrics=config.prometheus_metrics,
         ui_enabled=config.values["ui.enabled"],
+        allowed_origin=headers.get(ALLOW_ORIGIN.lower(), "") if config.same_origin else ANY,
     )
 
 

@@ -138,7 +138,7 @@ KEYS: Final[dict[str, Key]] = {
     "raftsim.dead_after": Key(checks.duration, default="60s"),
     "raftsim.faults": Key(checks.boolean, default=False),
     "raftsim.owner": Key(checks.digest, secret=True),
-    "raftsim.same_origin": Key(checks.boolean, default=False),
+    "raftsim.same_origin": Key(checks.boolean, default=True),
     "raftsim.live_view_file": Key(checks.path),
     "raftsim.machine": Key(machine_values.factory, default="raftsim.machine.standard:standard_machine"),
     "raftsim.http_max_conns": Key(checks.integer(1, checks.MAX_CONNECTIONS), default=4096, live=True),

@@ -8,12 +8,12 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
-from aiohttp import hdrs, web
+from aiohttp import web
 
 from raftsim.http.client_connection import TOO_MANY, TOO_MANY_FROM_CLIENT, ClientConnection
 from raftsim.http.errors import HttpError
 from raftsim.http.log_filter import is_own_error
-from raftsim.http.origin_check import foreign_header
+from raftsim.http.origin_check import refusal
 from raftsim.http.responder import LOGGER, Responder
 from raftsim.http.server_interface import AgentView
 from raftsim.network.acceptor import Acceptor, ListeningPort
@@ -29,7 +29,6 @@ LINGER_S: Final = 1.0  # time to spend draining a rejected request's body, so th
 BACKLOG: Final = 1024  # further connections are delayed or refused until the server accepts these
 NO_CLEARTEXT: Final = b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"
 _TICK_S: Final = 1.0
-_ALLOW: Final = "Access-Control-Allow-Origin"
 _AIOHTTP: Final = logging.getLogger("raftsim.http.aiohttp")
 _AIOHTTP.addFilter(is_own_error)
 
@@ -39,9 +38,8 @@ class HttpServer:
 
     `extra_headers` are added to every response under /v1. Snapshot transfers use temporary files in `files`.
 
-    If `names` is set, it lists this server's hostnames, and cross-origin browser requests are rejected. To allow an
-    origin, set `Access-Control-Allow-Origin` in `extra_headers`. If `names` is None, cross-origin requests are
-    accepted.
+    Requests from other sites are rejected, unless the agent's settings allow them. `names` lists this server's
+    hostnames, so that they aren't taken for other sites.
 
     With `bursts`, handlers start in the next event loop iteration, so that requests that arrive together move through
     each step as a batch (see handler_run.py). Running the same code many times in a row is faster, and their writes
@@ -61,7 +59,7 @@ class HttpServer:
         *,
         extra_headers: Mapping[str, str] | None = None,
         tls: TlsPorts | None = None,
-        names: Collection[str] | None = None,
+        names: Collection[str] = (),
         bursts: bool = True,
         acceptor: Acceptor | None = None,
         cpu_clock: CpuClock | None = None,
@@ -73,12 +71,13 @@ class HttpServer:
         self._acceptor = acceptor or Acceptor()
         self._files = self._acceptor.budget.http
         self._limits = limits or HttpLimits()
-        self._names = names if names is None else tuple(names)
+        self._agent = agent
+        self._names = tuple(names)
         self._open: dict[asyncio.BaseProtocol, ClientConnection] = {}
         self._responder = Responder(
             agent, self._open, lambda: self._limits, self._reject_cross_origin, bursts, cpu_clock, files, filter_workers
         )
-        self._set_extra_headers(extra_headers or {})
+        self._responder.extra_headers = extra_headers or {}
         self._tls = tls
         self._warnings = ConnectionWarnings(LOGGER)
         self._per_client: Counter[str] = Counter()
@@ -121,7 +120,7 @@ class HttpServer:
     def reload(self, limits: HttpLimits, extra_headers: Mapping[str, str]) -> None:
         """Apply new settings. Existing connections stay open even if they exceed the new limits."""
         self._limits = limits
-        self._set_extra_headers(extra_headers)
+        self._responder.extra_headers = extra_headers
 
     def tick(self) -> None:
         """Close connections that have timed out. Called once per second."""
@@ -188,20 +187,11 @@ class HttpServer:
         if self._per_client[connection.address] == 0:
             del self._per_client[connection.address]
 
-    def _set_extra_headers(self, headers: Mapping[str, str]) -> None:
-        self._responder.extra_headers = headers
-        self._allowed_origin = {name.lower(): value for name, value in headers.items()}.get(_ALLOW.lower(), "")
-
-    def _reject_cross_origin(self, headers: Mapping[str, str]) -> None:
+    def _reject_cross_origin(self, headers: Mapping[str, str], connection: ClientConnection) -> None:
         """Raise HttpError if the request comes from a web page whose origin isn't allowed to use this server."""
-        if self._names is None:
-            return
-        host, origin = headers.get(hdrs.HOST, ""), headers.get(hdrs.ORIGIN, "")
-        header = foreign_header(host, origin, self.port, self._names, self._allowed_origin)
-        if header:
-            raise HttpError(
-                403, f"cross-origin request rejected ({header}). To allow it, set {_ALLOW} in http_api_response_headers"
-            )
+        allowed = self._agent.api_settings.allowed_origin
+        if error := refusal(headers, connection.local_address, self.port, self._names, allowed, tls=bool(self._tls)):
+            raise HttpError(403, error)
 
     def _tick_and_reschedule(self) -> None:
         self.tick()

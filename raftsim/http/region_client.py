@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Mapping
 from contextlib import AsyncExitStack
 from typing import Final
 
@@ -35,10 +35,13 @@ _DROPPED_REQUEST_HEADERS: Final = {
     "content-length",
     "expect",
     "host",
+    "origin",
+    "sec-fetch-site",
     "transfer-encoding",
     "via",
 }
 _DROPPED_RESPONSE_HEADERS: Final = {
+    "access-control-allow-origin",
     "connection",
     "content-encoding",
     "content-length",
@@ -76,9 +79,12 @@ class _SharedResolver(AbstractResolver):
 
 
 async def forward(
-    request: HttpRequest, region: OtherRegion, via: str
+    request: HttpRequest, region: OtherRegion, via: str, added_headers: Mapping[str, str]
 ) -> AsyncGenerator[HttpResponse | ResponseHead | bytes]:
-    """Yield the response in the form of `BackgroundResponse.run`. `via` is appended to the request's Via header."""
+    """Yield the response in the form of `BackgroundResponse.run`.
+
+    `via` is appended to the request's Via header, and `added_headers` to the response's headers.
+    """
     timeout = ClientTimeout(total=None, sock_connect=CONNECT_S)
     async with AsyncExitStack() as stack:
         try:
@@ -100,6 +106,7 @@ async def forward(
             headers = {
                 name: value for name, value in response.headers.items() if name.lower() not in _DROPPED_RESPONSE_HEADERS
             }
+            headers |= added_headers
             if is_buffered:
                 yield HttpResponse(response.status, headers, body)
                 return

@@ -2,12 +2,15 @@
 
 Forwarded requests carry a `Via` header and are never forwarded a second time. Otherwise, a request could loop when
 servers disagree about which region they're in.
+
+The server that a browser contacts decides which sites may use it, so the other region never sees the page's origin.
 """
 
 from __future__ import annotations
 
 from typing import Final
 
+from raftsim.http.cors import allow_headers, is_preflight
 from raftsim.http.request_response import BackgroundResponse, HttpRequest
 from raftsim.http.server_interface import ServerInfo
 
@@ -36,11 +39,14 @@ def forwarded(request: HttpRequest, info: ServerInfo) -> BackgroundResponse | No
         return None
     if _VIA in request.headers.get("via", ""):  # already forwarded
         return None
+    if is_preflight(request):
+        return None
     other_region = info.regions.get(region)
     if other_region is None:
         return None
     from raftsim.http.region_client import forward  # noqa: PLC0415 - the browser uses the routes, but has no aiohttp
 
+    cors_headers = allow_headers(request, request.method, info)
     return BackgroundResponse(
-        lambda _: forward(request, other_region, _VIA), stale=True, endless=request.raw_path in _ENDLESS
+        lambda _: forward(request, other_region, _VIA, cors_headers), stale=True, endless=request.raw_path in _ENDLESS
     )

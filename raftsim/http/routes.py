@@ -7,10 +7,10 @@ from typing import Final, NamedTuple
 from urllib.parse import quote
 
 from raftsim.http import acl_requirements as needs
+from raftsim.http import cors
 from raftsim.http.absent_requirements import requirement_for
 from raftsim.http.acl_requirements import Requirement
 from raftsim.http.authorization import guarded
-from raftsim.http.cors import with_cors
 from raftsim.http.endpoints import (
     acl_bootstrap,
     acl_one_time_tokens,
@@ -112,8 +112,6 @@ ROUTES: Final[dict[str, Route]] = {  # a path with a trailing slash matches its 
     "/v1/system/reconcile/summaries": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.no_op),
     **{path: Route("", requirement_for(path), handler) for path, handler in nomad_stubs.absent_routes()},
 }
-# The methods that are allowed in cross-origin requests (CORS).
-_CORS_METHODS: Final = {"/v1/vars": ("HEAD", "GET"), variables.PREFIX: ("HEAD", "GET", "PUT", "DELETE")}
 
 
 def _segments(path: str) -> Segments:
@@ -130,7 +128,7 @@ def _wrapped_handler(path: str, route: Route) -> Handler:
         return route.handler(request, info)
 
     handler = guarded(route.requirement, checked if methods else route.handler)
-    return with_cors(handler, *_CORS_METHODS[path]) if path in _CORS_METHODS else handler
+    return cors.with_cors(handler) if path in cors.METHODS else handler
 
 
 _GUARDED_EXACT: Final = {

@@ -71,6 +71,7 @@ class ApiSettings:
     bootstrap_expect: int
     prometheus_metrics: bool
     ui_enabled: bool
+    allowed_origin: str  # the other site whose pages may use this server, "*" for every site, or "" for none
 
 
 class ServerInfo(Protocol):

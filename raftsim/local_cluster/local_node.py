@@ -195,11 +195,7 @@ class ClusterNode:
         return {name for name in targets if name.startswith("socket:")}
 
     def launch(self) -> None:
-        """Start the process without waiting for it. The caller must then call `await_ready`.
-
-        The server rejects cross-origin requests unless its configuration sets `same_origin` explicitly.
-        """
-        config = (self.directory / CONFIG).read_text(errors="replace")
+        """Start the process without waiting for it. The caller must then call `await_ready`."""
         self.await_orphan()
         log_path = self.log_path
         if log_path.exists() and log_path.stat().st_size > _MAX_LOG_BYTES:
@@ -207,8 +203,6 @@ class ClusterNode:
         arguments = ["agent", f"-config={self.directory / CONFIG}"]
         if self._tied:
             arguments.append("-die-with-parent")
-        if '"same_origin"' not in config:
-            arguments.append("-same-origin")
         ready, child_fd = os.pipe()
         try:
             with log_path.open("ab") as log:

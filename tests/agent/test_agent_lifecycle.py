@@ -87,11 +87,17 @@ async def test_acls_close_the_rpc_port_to_clients(start, monkeypatch, acl_enable
 
 
 @pytest.mark.parametrize(
-    ("same_origin", "host", "status"),
-    [(True, b"n1.example", b"200"), (True, b"other.example", b"403"), (False, b"other.example", b"200")],
+    ("settings", "host", "status"),
+    [
+        ({}, b"other.example", b"403"),
+        ({"http_advertise": "n1.example"}, b"n1.example", b"200"),
+        ({"name": "n1.example"}, b"n1.example", b"200"),
+        ({"http_response_headers": {"access-control-allow-origin": "http://a.example"}}, b"a.example", b"200"),
+        ({"same_origin": False}, b"other.example", b"200"),
+    ],
 )
-async def test_same_origin_allows_the_advertised_hostname(start, config, same_origin, host, status):
-    await start(same_origin=same_origin, http_advertise="n1.example")
+async def test_agent_accepts_only_its_own_hostnames(start, config, settings, host, status):
+    await start(**settings)
     reader, writer = await asyncio.open_connection(*config.http_bind)
     writer.write(b"GET /v1/regions HTTP/1.1\r\nHost: %b\r\n\r\n" % host)
     response = await reader.readline()

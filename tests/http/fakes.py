@@ -20,7 +20,7 @@ from tests.network.helpers import FakeTap
 TOO_LARGE = "HTTP/1.1 413 Content Too Large"
 PATIENCE_S = 60  # longer than any step of these tests takes on a busy machine
 NOW_NS = 1_767_323_045_000_000_000
-SETTINGS = ApiSettings(dev_mode=False, bootstrap_expect=1, prometheus_metrics=False, ui_enabled=True)
+SETTINGS = ApiSettings(dev_mode=False, bootstrap_expect=1, prometheus_metrics=False, ui_enabled=True, allowed_origin="")
 NEW_ID = "5b1cd1ab-6a4f-4b6a-8d0c-2f3c0d9e7a11"
 ADDRESSES = ("127.0.0.1:4647", "127.0.0.1:4657")
 

@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from raftsim.http.http_server import HttpServer
-from raftsim.network.limits import HttpLimits
-from tests.http.fakes import FakeAgent, Reply, exchange, ok
+from tests.http.fakes import SETTINGS, FakeAgent, Reply, exchange, ok
 
 ORIGIN = "Origin: http://pages.test"
 ALLOWED = {"Access-Control-Allow-Origin": "*", "Access-Control-Allow-Credentials": "true"}
 PREFLIGHT_VARY = "Accept-Encoding, Origin, Access-Control-Request-Method, Access-Control-Request-Headers"
+
+
+@pytest.fixture
+def agent() -> FakeAgent:
+    return FakeAgent(api_settings=replace(SETTINGS, allowed_origin="*"))
 
 
 def shown(reply: Reply) -> dict[str, str]:
@@ -80,31 +86,14 @@ async def test_other_endpoints_have_no_cors_headers(server: HttpServer) -> None:
     assert shown(reply) == {}
 
 
-OTHER_SITES = [
-    ("PUT /v1/acl/bootstrap", "Origin: http://evil.example"),
-    ("GET /v1/vars", "Origin: http://evil.example"),
-    ("OPTIONS /v1/var/a", "Origin: null"),
-    ("DELETE /v1/operator/raft/peer?id=a", "Host: evil.example"),
-]
-
-
-@pytest.mark.parametrize(("request_line", "header"), OTHER_SITES)
-async def test_server_can_reject_cross_origin_requests(agent: FakeAgent, request_line: str, header: str) -> None:
-    server = HttpServer(agent, "127.0.0.1", 0, names=())
-    await server.start()
-    try:
-        reply = await exchange(server.port, request_line, headers=[header])
-        assert (reply.status, shown(reply)) == ("HTTP/1.1 403 Forbidden", {})
-        assert reply.body.decode().startswith(f"cross-origin request rejected ({header})")
-        assert agent.asked == []
-        server.reload(HttpLimits(), {"access-control-allow-origin": "*"})
-        assert b"cross-origin request" not in (await exchange(server.port, request_line, headers=[header])).body
-    finally:
-        await server.stop()
-
-
-@pytest.mark.parametrize(("request_line", "header"), OTHER_SITES)
-async def test_cross_origin_requests_are_accepted_by_default(
-    server: HttpServer, request_line: str, header: str
+@pytest.mark.parametrize(("allowed", "origin"), [("http://pages.test", "http://pages.test"), ("", "http://x")])
+@pytest.mark.parametrize("preflight", [False, True])
+async def test_only_the_allowed_origin_is_named(
+    server: HttpServer, agent: FakeAgent, allowed: str, origin: str, preflight: bool
 ) -> None:
-    assert b"cross-origin request" not in (await exchange(server.port, request_line, headers=[header])).body
+    agent.api_settings = replace(SETTINGS, allowed_origin=allowed)
+    agent.outcome = ok({"variables": (), "index": 9})
+    headers = [f"Origin: {origin}", "Access-Control-Request-Method: GET"]
+    reply = await exchange(server.port, f"{'OPTIONS' if preflight else 'GET'} /v1/vars", headers=headers)
+    assert reply.status.split()[1] == ("204" if preflight else "200")
+    assert reply.headers.get("Access-Control-Allow-Origin", "") == allowed

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from typing import Any
 
 import aiohttp
@@ -17,7 +18,7 @@ from raftsim.network.file_budget import FileBudget
 from raftsim.network.resolver import Resolver
 from raftsim.network.tls.contexts import client_context
 from raftsim.server.requests import NO_LEADER, OK, REFUSED, Command, Outcome
-from tests.http.fakes import FakeAgent
+from tests.http.fakes import SETTINGS, FakeAgent
 from tests.network.fake_dns import FakeDns
 
 HOST = "127.0.0.1"
@@ -77,6 +78,20 @@ async def test_request_is_forwarded_to_remote_region(there: tuple[FakeAgent, str
     await send(here, "/v1/var/p%2Fq?region=b&cas=0", "PUT", data=body)
     assert isinstance(agent.asked[-1], Command)
     assert here.asked == []
+
+
+@pytest.mark.parametrize("method", ["GET", "OPTIONS"])
+async def test_contacted_server_decides_which_site_is_allowed(there: tuple[FakeAgent, str], method: str) -> None:
+    agent, url = there
+    agent.outcome = Outcome(OK, {"variables": (), "index": 9})
+    here = agent_with_region_b(url)
+    site = "https://board.example"
+    page = {"Origin": site, "Sec-Fetch-Site": "cross-site", "Access-Control-Request-Method": "GET"}
+    assert (await send(here, "/v1/vars?region=b", method, headers=page))[0] == 403
+    here.api_settings = replace(SETTINGS, allowed_origin=site)
+    status, _, headers = await send(here, "/v1/vars?region=b", method, headers=page)
+    assert (status, len(agent.asked)) == ((200, 1) if method == "GET" else (204, 0))
+    assert headers.getall("Access-Control-Allow-Origin") == [site]
 
 
 async def test_remote_errors_and_headers_are_passed_through(there: tuple[FakeAgent, str]) -> None:

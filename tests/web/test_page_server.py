@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.http.origin_check import ANY, foreign_header
+from raftsim.http.origin_check import foreign_header
 from raftsim.web.assets import STATIC
 from raftsim.web.page_server import PageServer
 from tests.web.asking import TIMEOUT_S, ask
@@ -148,4 +148,3 @@ def test_configured_origin_is_allowed() -> None:
     assert foreign_header("127.0.0.1:4646", allowed, 4646, (), allowed) == ""
     assert foreign_header("board.example", "", 4646, (), allowed) == "", "a proxy passes the name on"
     assert foreign_header("127.0.0.1:4646", "https://evil.example", 4646, (), allowed)
-    assert foreign_header("evil.example", "https://evil.example", 4646, (), ANY) == ""

@@ -94,7 +94,7 @@ def sources(config: tuple[str, ...], values: dict[str, Any]) -> tuple[list[Path]
     help="A custom state machine, such as tickets.py:Tickets. Must be the same on every server.",
 )
 @option("faults", help="Allow fault injection from this host.", default=None)
-@option("same-origin", help="Reject cross-origin requests from browsers.", default=None)
+@option("same-origin", help="Reject cross-origin requests from browsers. Default: true.", default=None)
 @option("ready-fd", value="FD", type=int, help="Write a line of JSON to this file descriptor when the agent is ready.")
 @option("die-with-parent", help="Exit when the parent process exits.")
 @nomad_options
