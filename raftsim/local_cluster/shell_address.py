@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from contextlib import suppress
 
-from raftsim.local_cluster.cluster_spec import load_plan
+from raftsim.agent.process import DEAD
+from raftsim.base.loopback import localhost_ports
+from raftsim.local_cluster.cluster_spec import NodePlan, load_plan
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.local_node import read_process
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
-from raftsim.network.addresses import LOOPBACK
 
 
 def address_variable(address_variables: Sequence[str]) -> str:
@@ -17,20 +20,49 @@ def address_variable(address_variables: Sequence[str]) -> str:
 
 
 def clusters_at_address(address_variables: Sequence[str]) -> list[str]:
-    """Return the names of the clusters with a server at the address in the first of these variables that's set."""
-    url = os.environ.get(address_variable(address_variables), "")
-    address = url.rpartition("://")[2].removesuffix("/").replace("localhost:", f"{LOOPBACK}:")
-    return [name for name in cluster_names() if address in _http_addresses(name)]
+    """Return the names of the clusters with a server at the address in the first of these variables that's set.
+
+    Stopped clusters often share the default ports, so only those that ran most recently are returned.
+    """
+    ports = _ports(address_variables)
+    activity = {name: _activity(name) for name in cluster_names() if _has_server_at(name, ports)}
+    return [name for name in activity if activity[name] == max(activity.values())]
+
+
+def clusters_possibly_at_address(address_variables: Sequence[str]) -> list[str]:
+    """Like `clusters_at_address`, but attribute an unknown loopback address to the clusters with a corrupt plan."""
+    if not _ports(address_variables):
+        return []
+    return clusters_at_address(address_variables) or [name for name in cluster_names() if not _nodes(name)]
 
 
 def is_address_elsewhere(name: str, address_variables: Sequence[str]) -> bool:
     """Return whether the shell's address is known not to be this cluster's. A corrupt plan doesn't prove that."""
-    at_address = clusters_at_address(address_variables)
-    return name not in at_address and bool(at_address or _http_addresses(name))
+    if at_address := clusters_at_address(address_variables):
+        return name not in at_address
+    return bool(_nodes(name))
 
 
-def _http_addresses(name: str) -> list[str]:
+def _ports(address_variables: Sequence[str]) -> set[int]:
+    return localhost_ports(os.environ.get(address_variable(address_variables), ""))
+
+
+def _has_server_at(name: str, ports: set[int]) -> bool:
+    return any(node.http_port in ports for node in _nodes(name))
+
+
+def _activity(name: str) -> tuple[bool, float]:
+    """Return whether a server of this cluster is running, and when one was last started."""
+    activity = (False, 0.0)
+    for path in cluster_dir(name).glob("*/pid"):
+        process = read_process(path)
+        with suppress(OSError):  # The cluster may have been destroyed in the meantime.
+            activity = max(activity, (process is not None and process.state() != DEAD, path.stat().st_mtime))
+    return activity
+
+
+def _nodes(name: str) -> Sequence[NodePlan]:
     try:
-        return [node.http_address for node in load_plan(cluster_dir(name)).nodes]
+        return load_plan(cluster_dir(name)).nodes
     except ClusterError:
         return []

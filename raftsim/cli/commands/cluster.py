@@ -29,6 +29,7 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.select_cluster import Purpose, select_name
 from raftsim.local_cluster.state_dir import cluster_dir, existing_cluster
+from raftsim.products.registry import ADDRESS_VARIABLES
 
 _STATUS_COLUMNS = {
     "Name": "name",
@@ -136,8 +137,10 @@ def destroy(*, name: str | None) -> None:
 
     If the cluster was started with -data-dir, the data in that directory is kept. This command also works if the
     cluster's files are corrupt or missing.
+
+    If NOMAD_ADDR points at a local cluster other than 'default', you must pass -name.
     """
-    selected = select_name(name, (), Purpose.CREATE_OR_DELETE)
+    selected = select_name(name, ADDRESS_VARIABLES, Purpose.DESTROY)
     directory = cluster_dir(selected)
     if not servers_of(directory):  # Servers keep running after their directory is deleted.
         existing_cluster(selected)

@@ -28,6 +28,7 @@ from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.local_cluster.catching_up import await_caught_up
 from raftsim.local_cluster.clear_faults import clear_faults
 from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
+from raftsim.local_cluster.select_cluster import Purpose
 from raftsim.local_cluster.shell_address import clusters_at_address
 
 
@@ -114,8 +115,10 @@ def wipe(*, name: str | None, node: str) -> None:
     """Kill a server and delete its log and snapshots.
 
     This simulates a lost disk. The server stays down until you restart it.
+
+    If 'default' exists, but NOMAD_ADDR points at another local cluster that isn't a drill, you must pass -name.
     """
-    print(f"Wiped {LocalFaults(open_cluster(name)).inject(Wipe, node)}")
+    print(f"Wiped {LocalFaults(open_cluster(name, Purpose.WIPE)).inject(Wipe, node)}")
 
 
 @_node_command("readdress", "Move a server to a new address", "n2")

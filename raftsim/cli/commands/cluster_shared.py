@@ -10,7 +10,7 @@ from raftsim.cli.printing.cluster_notices import advise, show_selection
 from raftsim.cli.printing.cluster_output import cluster_command
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.recovery_journal import is_unfinished
-from raftsim.local_cluster.select_cluster import select_name
+from raftsim.local_cluster.select_cluster import Purpose, select_name
 from raftsim.local_cluster.state_dir import existing_cluster
 from raftsim.products.programs import adapter_of
 from raftsim.products.registry import ADDRESS_VARIABLES
@@ -20,15 +20,15 @@ name_option = option(
     value="NAME",
     shell_complete=cluster_arguments.clusters,
     help=(
-        "The cluster name. Default: the drill at NOMAD_ADDR, then 'default' if it exists, otherwise the only cluster "
-        "or the one at NOMAD_ADDR. Without NOMAD_ADDR, another product's address, such as VAULT_ADDR, is used."
+        "The cluster name. Default: the cluster at NOMAD_ADDR, otherwise the only cluster or 'default'. "
+        "Without NOMAD_ADDR, another product's address, such as VAULT_ADDR, is used."
     ),
 )
 node_argument = click.argument("node", metavar="NODE", shell_complete=cluster_arguments.nodes)
 
 
-def open_cluster(name: str | None, *, checks_address: bool = True) -> LocalCluster:
-    local = LocalCluster.open(existing_cluster(select_name(name, ADDRESS_VARIABLES)), adapter_of=adapter_of)
+def open_cluster(name: str | None, purpose: Purpose = Purpose.USE, *, checks_address: bool = True) -> LocalCluster:
+    local = LocalCluster.open(existing_cluster(select_name(name, ADDRESS_VARIABLES, purpose)), adapter_of=adapter_of)
     show_selection(local.directory, checks_address=checks_address and name is None)
     return local
 

@@ -75,7 +75,7 @@ def start(*, name: str | None, **settings: Any) -> None:
     settings = {key: value for key, value in settings.items() if value is not None}
     if "machine" in settings:
         settings["config"] = custom_machine_settings(settings.pop("machine"))
-    selected = select_name(name or None, ADDRESS_VARIABLES, Purpose.CREATE_OR_DELETE if settings else Purpose.START)
+    selected = select_name(name or None, ADDRESS_VARIABLES, Purpose.CREATE if settings else Purpose.START)
     local, is_new = _open_or_create(cluster_dir(selected), settings)
     try:
         if not local.owner():

@@ -35,10 +35,7 @@ NO_ACTIONS, UNREACHABLE = 3, 4
     "name",
     value="NAME",
     shell_complete=cluster_arguments.clusters,
-    help=(
-        "The cluster name. Default: the drill at NOMAD_ADDR, then 'default' if it exists, otherwise the only cluster "
-        "or the one at NOMAD_ADDR."
-    ),
+    help="The cluster name. Default: the cluster at NOMAD_ADDR, otherwise the only cluster or 'default'.",
 )
 @option(
     "o",

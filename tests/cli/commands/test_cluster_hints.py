@@ -47,7 +47,7 @@ def add_server():
     follow(added.stderr + added.stdout)
 
 
-def test_commands_name_the_cluster_and_warn_about_the_address():
+def test_commands_name_the_cluster_and_follow_the_address():
     http, rpc = free_base_ports(2)
     shell = {"NOMAD_ADDR": f"http://localhost:{http + 10}"}
     LocalCluster.create(cluster_dir("b"), ClusterSpec(1, http + 10, rpc + 10))
@@ -56,22 +56,37 @@ def test_commands_name_the_cluster_and_warn_about_the_address():
 
     LocalCluster.create(cluster_dir("default"), ClusterSpec(1, http, rpc))
     stopped = raftsim("cluster", "stop", env=shell)
-    assert stopped.stdout == "Stopped cluster default\n"
-    flag = re.search(r"default isn't the one at NOMAD_ADDR.*(-name=\w+)", stopped.stderr)[1]
-    stopped = raftsim("cluster", "stop", flag, env=shell)
     assert (stopped.stdout, stopped.stderr) == ("Stopped cluster b\n", "Using cluster b\n")
-    assert raftsim("cluster", "env", env=shell).stderr == "Using cluster default\n"
+    assert raftsim("cluster", "env", env=shell).stderr.startswith("Using cluster b\n")
+    elsewhere = raftsim("cluster", "stop", env={"NOMAD_ADDR": "http://127.0.0.1:1"})
+    assert "default isn't the one at NOMAD_ADDR" in elsewhere.stderr
+
+
+def test_default_is_left_alone_while_the_address_is_at_another_cluster():
+    ok("start", *SMALL)
+    ok("start", "-name=b", *SMALL)
+    shell = {"NOMAD_ADDR": ok("env", "-name=b").strip().partition("=")[2]}
+    (before,) = nodes()
+    for arguments in (["destroy"], ["node", "wipe", "n1"]):
+        rejected = raftsim("cluster", *arguments, env=shell)
+        assert rejected.returncode == 1
+        assert "-name=b or -name=default" in rejected.stderr
+    for arguments in (["node", "pause", "n1"], ["heal", "-all"], ["node", "kill", "n1"], ["recover"], ["stop"]):
+        result = raftsim("cluster", *arguments, env=shell)
+        assert (result.returncode, result.stderr.splitlines()[0]) == (0, "Using cluster b")
+    (after,) = nodes()
+    assert (after["pid"], after["process"]) == (before["pid"], "running")
 
 
 @pytest.mark.parametrize("is_another_at_address", [False, True])
-def test_corrupt_cluster_gets_the_address_warning_only_if_another_cluster_is_there(is_another_at_address):
+def test_corrupt_default_is_destroyed_unless_another_cluster_is_at_the_address(is_another_at_address):
     http, rpc = free_base_ports(1)
     for name in ("default", "b") if is_another_at_address else ("default",):
         LocalCluster.create(cluster_dir(name), ClusterSpec(1, http, rpc))
     (cluster_dir("default") / "cluster.json").write_text("garbage")
     destroyed = raftsim("cluster", "destroy", env={"NOMAD_ADDR": f"http://127.0.0.1:{http}"})
-    assert destroyed.stdout == "Destroyed cluster default\n"
-    assert ("isn't the one at NOMAD_ADDR" in destroyed.stderr) == is_another_at_address
+    assert cluster_dir("default").exists() == ("NOMAD_ADDR" in destroyed.stderr) == is_another_at_address
+    raftsim("cluster", "destroy", "-name=default")
 
 
 def test_port_that_another_program_uses():
