@@ -5,6 +5,7 @@ configuration files, `config_schema.py` defines their keys, `config_sources.py` 
 result. `startup.py` decides how the server starts, from what `identity.py` and `stored_state.py` find. Until the agent
 knows which cluster it belongs to, `waiting_server.py` stands in for the server, and `reserved_incarnation.py`
 identifies its disk. `peers_json.py` and `peer_ids.py` recover from quorum loss.
+`peer_authentication.py` keeps a server with ACLs from having peers that it can't authenticate.
 `process_output.py` writes all output, including the lines from `logs.py`, with `output_queue.py` and `output_files.py`.
 `in_process.py` starts an agent inside another program. `raftsim.local_cluster` runs clusters of agents, and
 `raftsim.agent_sim` simulates them by replacing the parts in `runtime.py`. `import_state_machine.py` loads a custom

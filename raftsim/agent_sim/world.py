@@ -42,13 +42,14 @@ T = TypeVar("T")
 CLIENT: Final = "client"
 _SUBNET: Final = IPv4Network("10.0.0.0/16")
 _COLLECTION_INTERVAL_S: Final = 60.0
+_GOSSIP_KEY: Final = "c2ltdWxhdGVkIHNlY3JldA=="
 
 
 class AgentWorld:
     """A simulated cluster of agents. It only runs inside a `with` block, and the blocks can't be nested.
 
     - `servers` is the number of initial servers, or their names. They all start, except for those in `down`.
-    - `config` has dotted configuration keys for every server. See `configure`.
+    - `config` has dotted configuration keys for every server. See `configure`. With ACLs, a gossip key is the default.
     - With `hostnames`, servers and clients use names such as `n1.test` instead of IP addresses.
     - `slot_s` is how long a latency or an election timeout stays the same (see sim/keyed_random.py).
     - `observers` are called with every Event, in order. They must not call the world's methods.
@@ -89,7 +90,9 @@ class AgentWorld:
         self._free_ips = map(str, _SUBNET.hosts())
         self._initial_names = names
         self._initially_up = [name for name in names if name not in down]
-        self._shared_config = config or {}
+        self._shared_config = dict(config or {})
+        if self._shared_config.get("acl.enabled"):
+            self._shared_config.setdefault("server.encrypt", _GOSSIP_KEY)
         self._own_configs: dict[str, dict[str, Any]] = {}
         self._uses_hostnames = hostnames
         self._disk_model = disk or DiskModel()

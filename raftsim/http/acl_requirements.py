@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from raftsim.http.go_json import decode_body
@@ -40,16 +40,17 @@ class Requirement:
     """The authorization rules for an endpoint.
 
     `allows` decides whether a token may make the request. If it's None, no token is needed. With `first`, the token is
-    checked before anything else in the request. With `lenient`, an invalid token is treated as no token. With
-    `during_outage`, a server without a leader checks the token of a local read against its log. That can miss the last
-    changes before a crash, so it's only for reads that describe the servers.
+    checked before anything else in the request. With `open_while_empty`, a server that has no data needs no token,
+    because it can't know any. With `during_outage`, a server without a leader checks the token of a local request
+    against its log. That can miss the last changes before a crash, so it's only for the reads that describe the
+    servers, and for a join.
 
     `malformed` and `expired` are the status code and error message to return for a malformed or expired token.
     """
 
     allows: AccessCheck | None
     first: bool = False
-    lenient: bool = False
+    open_while_empty: bool = False
     during_outage: bool = False
     malformed: tuple[int, str] = DENIED
     expired: tuple[int, str] = DENIED
@@ -150,8 +151,8 @@ AGENT_SELF: Final = Requirement(_agent(READ), during_outage=True, malformed=_AGE
 MEMBERS: Final = Requirement(_node_read, during_outage=True)
 RAFT: Final = Requirement(_management, during_outage=True)
 FORCE_LEAVE: Final = Requirement(_agent(WRITE), first=True, malformed=(403, _MALFORMED_JWT), expired=(403, _EXPIRED))
-# A caller without permission can still join, but gets a warning.
-JOIN: Final = Requirement(_anyone, first=True, lenient=True)
+# A join may be the only way for a server to reach a leader.
+JOIN: Final = replace(FORCE_LEAVE, open_while_empty=True, during_outage=True)
 NODE_READ: Final = Requirement(_node_read)
 OPERATOR: Final = by_method(_operator(WRITE), GET=_operator(READ))
 FAULTS: Final = Requirement(_operator(WRITE), first=True)

@@ -5,7 +5,7 @@
 - `cluster_spec.py` and `stored_cluster_id.py`: node names, IDs, ports, and directories
 - `local_node.py`: one node's files and process
 - `product_node.py` and `relay.py`: a node that runs another product's server, and the relay that injects link faults
-- `credentials.py` and `certificates.py`: tokens, keys, and TLS
+- `credentials.py`, `gossip_key.py`, and `certificates.py`: tokens, keys, and TLS
 - `cluster_status.py` and `status_changes.py`: the current status, and changes to it
 - `node_faults.py` and `log_corruption.py`: read and change one server's faults
 - `faults_in_effect.py` and `injected_fault.py`: the list of faults that every tool shows

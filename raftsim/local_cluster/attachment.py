@@ -7,7 +7,7 @@ from typing import Self
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import has_plan, load_plan
-from raftsim.local_cluster.credentials import GOSSIP_KEY, read_secret
+from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, read_secret
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.live_view import link_live_view, replace_link
 
@@ -24,7 +24,7 @@ class Attachment:
         self.ui_url = ui_url
         self._read_only_url = ui_url.partition("#")[0]
         self._stored_plan = cluster.plan
-        self._key = read_secret(cluster.directory / GOSSIP_KEY)
+        self._secret = self._read_secret()
 
     def __enter__(self) -> Self:
         link_live_view(self.cluster.directory, self._read_only_url)
@@ -47,8 +47,13 @@ class Attachment:
                 self._stored_plan = plan
                 self.cluster.adopt(plan)
 
+    def _read_secret(self) -> str:
+        """Return a secret that each new cluster gets. One with ACLs may only get its key later."""
+        directory = self.cluster.directory
+        return read_secret(directory / TOKEN) or read_secret(directory / GOSSIP_KEY)
+
     def _require_cluster(self) -> None:
         directory = self.cluster.directory
-        is_replaced = read_secret(directory / GOSSIP_KEY) not in ("", self._key)  # Each new cluster gets a new key.
+        is_replaced = self._read_secret() not in ("", self._secret)
         if not self.cluster.is_tied and (is_replaced or not has_plan(directory)):
             raise ClusterDestroyed

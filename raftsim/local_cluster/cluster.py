@@ -41,6 +41,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, has_
 from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
 from raftsim.local_cluster.errors import ClusterError, NoCluster
+from raftsim.local_cluster.gossip_key import require_key
 from raftsim.local_cluster.history import was_member
 from raftsim.local_cluster.live_view import live_view_path
 from raftsim.local_cluster.local_node import ClusterNode, faults_file_of, read_process
@@ -479,6 +480,7 @@ class LocalCluster:
                 if not (node.runs_product or node.has_config()):  # Its directory was deleted.
                     self._write_config(node)
             self._prepare_empty_nodes(nodes)
+            require_key(self.directory, nodes, self.nodes.values())
             for node in nodes:
                 forget_process_faults(node)
                 with DeferredSignals():  # A process can't be stopped until its PID is recorded.

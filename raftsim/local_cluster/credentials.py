@@ -16,7 +16,7 @@ from typing import Final
 from raftsim.network.addresses import LOOPBACK
 
 TOKEN: Final = "token"  # names of the files that hold secrets
-GOSSIP_KEY: Final = "gossip-key"  # for `server.encrypt`; missing in clusters created by earlier releases
+GOSSIP_KEY: Final = "gossip-key"  # for `server.encrypt`; an early release's cluster may lack it
 
 
 @dataclass(frozen=True, slots=True)

@@ -93,7 +93,7 @@ class ClusterNode:
         """The directory that holds the Raft log and snapshots."""
         return Path(self.plan.data_dir) / "server" / "raft"
 
-    def _config(self) -> dict[str, Any]:
+    def read_config(self) -> dict[str, Any]:
         config: dict[str, Any] = json.loads((self.directory / CONFIG).read_text())
         return config
 
@@ -106,13 +106,13 @@ class ClusterNode:
 
     def set_peer_protocol(self, peer_protocol: int) -> None:
         """Make the next process use this peer protocol, to emulate an older version of raftsim."""
-        config = self._config()
+        config = self.read_config()
         config["raftsim"]["peer_protocol"] = peer_protocol
         self.write_config(config)
 
     def set_bootstrap_settings(self, source: Mapping[str, Any]) -> None:
         """Make the next process find its cluster as the configuration `source` specifies."""
-        config = self._config()
+        config = self.read_config()
         for block, key in (("server", "bootstrap_expect"), ("raftsim", "servers"), ("raftsim", "join")):
             config[block].pop(key, None)
             if key in source[block]:
@@ -141,7 +141,7 @@ class ClusterNode:
 
     def move_to(self, plan: NodePlan) -> None:
         """Make the next process use the RPC address in `plan`. The configured list of initial servers is unchanged."""
-        config = self._config()
+        config = self.read_config()
         config["ports"]["rpc"] = plan.rpc_port
         config["advertise"] = {"rpc": plan.rpc_address}
         self.write_config(config)

@@ -275,7 +275,8 @@ class Inbound(Connection):
         try:
             hello = handshake.accept_hello(payload, self.own_hello)
         except ProtocolViolation:
-            self.transport.write(own_hello)  # lets the peer work out why it was rejected
+            # The Hello lets the peer work out why it was rejected.
+            self.transport.write(encode_refusal(cluster_key.CLOSED_MESSAGE) if self.key.is_closed else own_hello)
             raise
         try:
             self.key.demand(hello.nonce)

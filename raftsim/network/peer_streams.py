@@ -69,6 +69,7 @@ async def exchange(frames: FrameReader, writer: asyncio.StreamWriter, request: b
 
     Raises ProtocolViolation if the other server rejects the request, or if its key is missing or different.
     """
+    key.require_open()
     writer.write(request)
     first_payload = await frames.expect()
     if not is_challenge(first_payload):

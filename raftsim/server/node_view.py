@@ -77,6 +77,11 @@ class NodeView:
         return self._node.raft.commit
 
     @property
+    def has_data(self) -> bool:
+        """Whether this server has received anything from a leader. The first entry only lists the initial servers."""
+        return self._node.raft.log.last_index > 1
+
+    @property
     def leader_address(self) -> str:
         """The leader's address for peers and clients, or "" if no leader is known."""
         raft = self._node.raft

@@ -293,19 +293,6 @@ def test_serf_port_is_only_bound_if_it_is_a_separate_port(flags: dict[str, Any],
     assert load([], flags, dev=True).gossip_bind == expected
 
 
-@pytest.mark.parametrize(
-    ("flags", "warns"),
-    [
-        ({}, True),
-        ({"server.encrypt": "a" * 32}, False),
-        ({"tls.rpc": True, "tls.ca_file": "a", "tls.cert_file": "b", "tls.key_file": "c"}, False),
-    ],
-)
-def test_acls_warn_about_an_unauthenticated_rpc_port(flags: dict[str, Any], warns: bool) -> None:
-    warnings = load([], {"acl.enabled": True, **flags}, dev=True).warnings
-    assert any("RPC port" in warning for warning in warnings) is warns
-
-
 def test_repr_hides_secrets() -> None:
     shown = repr(load([], {"raftsim.owner": "f" * 64, "server.encrypt": "a2tr" * 8}, dev=True))
     assert "f" * 64 not in shown

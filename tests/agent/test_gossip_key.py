@@ -21,11 +21,9 @@ from tests.agent.processes import raftsim, running
 from tests.polling import wait_until
 
 pytestmark = pytest.mark.live
-WARNING = "anyone who can reach the RPC port"
 
 
 def test_server_without_the_key_gets_no_state(tmp_path: Path) -> None:
-    """As in Nomad, `server join` doesn't need a token, so the joined server must prove that it belongs."""
     machines = Machines(tmp_path, 3)
     key = f"-encrypt={new_gossip_key()}"
     with (
@@ -36,13 +34,15 @@ def test_server_without_the_key_gets_no_state(tmp_path: Path) -> None:
         member.wait_for("entering leader state")
         stranger.wait_for("started!")
         address = {"NOMAD_ADDR": f"http://{machines.http[0]}"}
+        token = raftsim("acl", "bootstrap", "-t", "{{.SecretID}}", env=address).stdout.strip()
+        assert "403" in raftsim("server", "join", machines.rpc[2], env=address).stderr
+        address["NOMAD_TOKEN"] = token
         refused = raftsim("server", "join", machines.rpc[1], env=address)
         assert refused.returncode == 1
         assert "has a key (server.encrypt)" in refused.stderr
         assert raftsim("server", "join", machines.rpc[2], env=address).returncode == 0
         wait_until(lambda: len(machines.addresses(3)) == 2)
         assert machines.rpc[1] not in machines.addresses(3)
-        assert WARNING not in member.output
     assert not list((tmp_path / "n2").rglob("*.snap"))
 
 
@@ -74,10 +74,39 @@ def test_running_cluster_adopts_a_key_one_server_at_a_time(tmp_path: Path) -> No
         wait_until(lambda: "server.encrypt" in raftsim("why", env=address).stdout)  # once n1 has redialed it
 
 
-def test_agent_with_acls_but_no_key_warns_once(tmp_path: Path) -> None:
-    with running(*Machines(tmp_path, 1).agent(1, expect=1, acl={"enabled": True})) as agent:
-        agent.wait_for("entering leader state")
-    assert agent.output.count(WARNING) == 1
+def test_old_local_cluster_with_acls_gets_a_key(tmp_path: Path) -> None:
+    """A running server without a key is emulated by turning its ACLs off, since this release wouldn't start it."""
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, 0, 0, acl=True), tied=True)
+
+    def set_acls(*, enabled: bool) -> None:
+        for node in cluster.nodes.values():
+            config = node.read_config()
+            config["server"].pop("encrypt", None)
+            config["raftsim"].pop("encrypt_verify", None)
+            node.write_config(config | {"acl": {"enabled": enabled}})
+
+    def verifies() -> list[bool | None]:
+        return [node.read_config()["raftsim"].get("encrypt_verify") for node in cluster.nodes.values()]
+
+    try:
+        (cluster.directory / "gossip-key").unlink()
+        set_acls(enabled=False)
+        cluster.start()
+        assert cluster.await_leader(60.0)
+        set_acls(enabled=True)
+        cluster.restart("n1")
+        assert cluster.await_leader(60.0)
+        cluster.add()
+        assert verifies() == [False, None, False]
+        cluster.stop()
+        cluster.start()
+        assert cluster.await_leader(60.0)
+        assert verifies() == [True] * 3
+        key_file = cluster.directory / "gossip-key"
+        assert {node.read_config()["server"]["encrypt"] for node in cluster.nodes.values()} == {key_file.read_text()}
+        assert stat.S_IMODE(key_file.stat().st_mode) == 0o600
+    finally:
+        cluster.destroy()
 
 
 def test_local_clusters_have_a_key_that_clients_do_not_need(tmp_path: Path) -> None:

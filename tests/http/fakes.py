@@ -101,6 +101,7 @@ def member_of(name: str | None = "n1.global", **changes: Any) -> dict[str, Any]:
 class FakeNode(NodeView):
     """Reads its facts from a `FakeAgent`."""
 
+    has_data = True
     has_standard_machine = False
     check_class_snapshot = None
 

@@ -14,7 +14,6 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.server.requests import ContactServers, ForceLeave
 
 MAX_ADDRESSES: Final = 25  # per request
-_DEPRECATED: Final = "anonymous server join is deprecated and will be removed in a future version of Nomad"
 
 
 @node_handler
@@ -31,8 +30,7 @@ def join(request: HttpRequest, _: ServerInfo) -> Steps:
     result = yield from result_of(ContactServers(tuple(addresses)))
     # Nomad clients treat any error as a failure, so report errors only if no server was joined.
     error = errors.multierror(*result["errors"]) if result["errors"] and not result["joined"] else ""
-    warning = "" if request.access.agent("write") else _DEPRECATED
-    return json_response(request, {"error": error, "num_joined": result["joined"], "warning": warning})
+    return json_response(request, {"error": error, "num_joined": result["joined"], "warning": ""})
 
 
 @node_handler

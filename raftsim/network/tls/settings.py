@@ -51,6 +51,11 @@ class TlsSettings:
     https_handshake_s: float = 5.0  # handshake timeout for the operator API
 
     @property
+    def authenticates_servers(self) -> bool:
+        """Whether only a server can be a peer. Unless its name is checked, a client's certificate is enough."""
+        return self.rpc and self.verify_server_hostname
+
+    @property
     def problem(self) -> str:
         """An error message for the first key that requires an unset file, or "". This doesn't read any files."""
         missing = self.missing_file()

@@ -31,6 +31,10 @@ _PROOF: Final = "raftsim-proof"
 _NONCE_BYTES: Final = 32
 MISSING_KEY_MESSAGE: Final = "only one of the two servers has a key (server.encrypt)"
 WRONG_KEY_MESSAGE: Final = "the two servers have different keys (server.encrypt)"
+CLOSED_MESSAGE: Final = (
+    "a server with ACLs accepts no peers until it's restarted with a gossip key (server.encrypt), or with tls.rpc and "
+    "tls.verify_server_hostname"
+)
 
 
 class KeyMismatch(ProtocolViolation):
@@ -39,17 +43,27 @@ class KeyMismatch(ProtocolViolation):
 
 @dataclass(frozen=True, slots=True)
 class ClusterKey:
-    """A server's cluster key. `secret` is b"" if it has none. With `verify`, servers without a key are rejected."""
+    """A server's cluster key. `secret` is b"" if it has none. With `verify`, servers without a key are rejected.
+
+    If `is_closed`, every server is rejected (see agent/peer_authentication.py).
+    """
 
     secret: bytes = field(default=b"", repr=False)
     verify: bool = True
+    is_closed: bool = False
 
     def nonce(self) -> bytes:
         """Return a new nonce for the first message, or b"" if there's no key."""
         return secrets.token_bytes(_NONCE_BYTES) if self.secret else b""
 
+    def require_open(self) -> None:
+        """Raise KeyMismatch if this server must not talk to any other."""
+        if self.is_closed:
+            raise KeyMismatch(CLOSED_MESSAGE)
+
     def demand(self, nonce: bytes) -> None:
         """Raise KeyMismatch if a key is required but the other side sent no nonce, which means that it has no key."""
+        self.require_open()
         if self.secret and self.verify and not nonce:
             raise KeyMismatch(MISSING_KEY_MESSAGE)
 

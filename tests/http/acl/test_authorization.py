@@ -105,7 +105,7 @@ ROWS = [
     Row("PUT", "/v1/agent/force-leave", "agent:write", 400),
     Row("GET", "/v1/agent/servers", "agent:read"),
     Row("GET", "/v1/agent/members", "node:read"),
-    open_to_all("PUT", "/v1/agent/join?address=nope.invalid"),
+    Row("PUT", "/v1/agent/join?address=nope.invalid", "agent:write"),
     open_to_all("GET", "/v1/agent/health"),
     open_to_all("GET", "/v1/status/leader"),
     open_to_all("GET", "/v1/status/peers"),

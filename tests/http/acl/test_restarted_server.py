@@ -19,6 +19,7 @@ def test_stale_requests_report_that_the_server_is_behind() -> None:
         assert reply.status == 500
         assert "copy its data directory" in reply.text
     assert cluster.ask("PUT", "/v1/agent/join?address=n2").status == 200
+    assert cluster.ask("PUT", "/v1/agent/join?address=n2", token="").status == 500  # The log has no verdict.
 
     waiting = cluster.begin("GET", "/v1/var/app?stale")
     world.restart(cluster.follower)

@@ -93,11 +93,11 @@ join-nobody:
   status: 200
   like: '^\{"error":"2 errors occurred:\\n\\t\* failed to join <closed_addr>: .*\\n\\t\* failed to join <closed_addr>: .*\\n\\n","num_joined":0,"warning":""\}$'
 
-join-acl-anon-warning:
+join-acl-anon:
   ask: PUT /v1/agent/join?address=<closed_addr>
   at: acl
-  status: 200
-  part: {num_joined: 0, warning: anonymous server join is deprecated and will be removed in a future version of Nomad}
+  status: 403
+  text: Permission denied
 
 force-leave-post:
   ask: POST /v1/agent/force-leave?node=nope
