@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
-from raftsim.pytest_plugin import shell_variables
+from raftsim.pytest_plugin import redirect_notice, shell_variables
 
 if TYPE_CHECKING:
     from raftsim.testing.cluster import RaftsimCluster
@@ -32,6 +32,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", _MARK)
     config.pluginmanager.register(shell_variables)
+    config.pluginmanager.register(redirect_notice)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_fixture_setup(request: pytest.FixtureRequest) -> None:
+    """Protect the default port from a test's first fixture on. Those of a wider scope also serve other tests."""
+    if request.scope == "function" and "raftsim_cluster" in request.fixturenames:
+        from raftsim.pytest_plugin.default_port import guard_default_port  # noqa: PLC0415 - see pytest_plugin
+
+        guard_default_port(request.node)
 
 
 def pytest_runtest_call(item: pytest.Item) -> None:
@@ -84,8 +94,9 @@ def raftsim_cluster(
     `@pytest.mark.raftsim(nodes=5, raft_protocol=3)`. With `in_process=True`, the servers run inside the test process.
     With `reuse=True`, the test gets the previous test's cluster, repaired and with its data intact.
 
-    During the test, a NOMAD_ADDR from your shell is unset, along with settings such as NOMAD_TOKEN. NO_PROXY
-    is set so that requests to the servers bypass any proxy configured in the environment.
+    During the test, a NOMAD_ADDR from your shell is unset, along with settings such as NOMAD_TOKEN. If another
+    server is listening on the default port, NOMAD_ADDR is set to the fixture's leader instead. NO_PROXY is set so that
+    requests to the servers bypass any proxy configured in the environment.
     """
     from raftsim.pytest_plugin.live_clusters import cluster_for_test  # noqa: PLC0415 - see pytest_plugin
 

@@ -43,6 +43,7 @@ class Product:
     old_package: str = ""  # the version of that package, if it's much older than the supported releases
     fork_of: str = ""  # the key of the product whose output and logs are indistinguishable from this one's
     address_variable: str  # the environment variable that points its CLI at a server
+    client_port: int = 4646  # where its clients connect if they have no address
 
     # Elections
     heartbeat: str = "100ms"

@@ -6,9 +6,10 @@ rest of raftsim isn't imported until a test uses one of the fixtures.
 - `pytest_live_cluster.py` and `pytest_virtual_time.py`, next to this package: the hooks, which `-p` selects by name.
   Like `virtual_state.py`, they're always loaded, so they import the simulator and the servers only inside functions.
 - `shell_variables.py`: always loaded, because it records the environment that pytest started with
+- `redirect_notice.py`: always loaded, because pytest-xdist's main process prints the notice
 - `evidence_summary.py`, `scenario_files.py`: the hooks for property tests and scenario files, also always loaded
 - `installed_bytecode.py`: always loaded, to keep pytest from recompiling the rest of raftsim
-- `live_clusters.py`, `virtual_runs.py`, `scenario_items.py`: loaded when a test needs them
+- `live_clusters.py`, `default_port.py`, `virtual_runs.py`, `scenario_items.py`: loaded when a test needs them
 """
 
 from __future__ import annotations

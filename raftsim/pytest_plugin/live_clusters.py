@@ -21,6 +21,8 @@ from raftsim.products.facts import RAFTSIM
 from raftsim.products.programs import adapter_of, find_program
 from raftsim.products.registry import ADDRESS_VARIABLES, PRODUCTS
 from raftsim.pytest_plugin import shell_variables
+from raftsim.pytest_plugin.default_port import DefaultPortGuard, guard_default_port
+from raftsim.pytest_plugin.redirect_notice import REDIRECT_NOTICE
 from raftsim.testing.cluster import RaftsimCluster
 from raftsim.testing.cluster_reuse import Pool
 from raftsim.testing.failure_report import FailureReport, recorded
@@ -36,9 +38,10 @@ def cluster_for_test(
     spec, pool_options = _cluster_options(request.node.get_closest_marker("raftsim"), request.path.parent)
     if on := request.config.getoption("raftsim_on"):
         spec = _on_product(spec, on, in_process=pool_options["in_process"])
+    guard = guard_default_port(request.node)
     cluster = pool.acquire(spec, **pool_options)
     name = re.sub(r"\W+", "-", request.node.name).strip("-")[:80]
-    _hide_other_cluster(request.node, cluster, spec)
+    _hide_other_cluster(request.node, cluster, spec, guard)
     with pytest.MonkeyPatch.context() as environment:
         for variable, value in reach_loopback(os.environ).items():
             environment.setenv(variable, value)
@@ -53,16 +56,21 @@ def cluster_for_test(
         pool.release()
 
 
-def _hide_other_cluster(item: pytest.Item, cluster: RaftsimCluster, spec: ClusterSpec) -> None:
-    """If the shell points clients at another cluster, unset that address and the settings that go with it.
+def _hide_other_cluster(
+    item: pytest.Item, cluster: RaftsimCluster, spec: ClusterSpec, guard: DefaultPortGuard | None
+) -> None:
+    """If clients would reach another cluster, hide its address and the shell's settings that go with it.
 
-    Replacing the address wouldn't work, because python-nomad prefers NOMAD_ADDR to the server that the test chose.
+    The address is only replaced where unsetting it isn't enough, because python-nomad prefers NOMAD_ADDR to the server
+    that the test chose.
     """
     client_variables = cluster.environment(cluster.names[0]).keys() - reach_loopback(os.environ).keys()
     inherited = (client_variables - _unrelated_addresses(spec)) & shell_variables.inherited(item.config)
-    if any(name.endswith(("_ADDR", "_ENDPOINTS")) for name in inherited):
+    if any(name.endswith(("_ADDR", "_ENDPOINTS")) for name in inherited) or (guard and guard.is_exposed()):
         shell_variables.hide(item, {*inherited, "NOMAD_TOKEN"})
         cluster._hidden_variables = sorted(inherited)
+    if guard and guard.is_exposed():
+        item.stash[REDIRECT_NOTICE] = guard.redirect(cluster.address)
 
 
 def _unrelated_addresses(spec: ClusterSpec) -> set[str]:

@@ -10,8 +10,15 @@ from tests.isolation.decoy import Decoy
 
 pytest_plugins = ["pytester"]
 
-CONFTEST = """
+# Someone's own server may be on the real default port.
+DEFAULT_PORT = """
 import os
+from dataclasses import replace
+from raftsim.products.registry import PRODUCTS
+for key, product in PRODUCTS.items():
+    PRODUCTS[key] = replace(product, client_port={port})
+"""
+CONFTEST = f"""{DEFAULT_PORT.format(port=0)}
 os.environ["NOMAD_TLS_SERVER_NAME"] = "from conftest"
 """
 TESTS = """
@@ -66,6 +73,81 @@ def test_live_fixture_hides_the_inherited_cluster(pytester, monkeypatch, plugin,
         result = pytester.runpytest_subprocess(*options)
     assert decoy.contacts == []
     result.assert_outcomes(passed=4)
+    assert "is listening" not in result.stdout.str()
+
+
+NEXT_TO_OWN_SERVER = """
+import asyncio, os, socket, subprocess, sys
+import nomad
+import pytest
+
+PORT = int(os.environ["OWN_PORT"])
+AT_IMPORT = dict(os.environ)
+TOOL = f"import nomad; nomad.Nomad(port={PORT}, timeout=30).variable.create_variable('a', dict(Items=dict(value='b')))"
+pytestmark = pytest.mark.raftsim(nodes=1, in_process=True)
+
+def run_tool():
+    return subprocess.run([sys.executable, "-c", TOOL], capture_output=True).returncode
+
+@pytest.fixture(scope="module")
+def shared_client():
+    assert os.environ.get("NOMAD_ADDR") == AT_IMPORT.get("NOMAD_ADDR")
+    return nomad.Nomad(address=f"http://localhost:{PORT}")
+
+@pytest.fixture
+def cleanup(monkeypatch):
+    if "SHELL_IS_ELSEWHERE" not in os.environ:
+        assert run_tool()
+    monkeypatch.setenv("NOMAD_ADDR", f"http://localhost:{PORT}/")
+    yield
+    run_tool()
+
+def test_tool_reaches_the_fixture_until_it_is_down(raftsim_cluster):
+    assert not {"NOMAD_TOKEN", "NOMAD_CACERT", "NOMAD_NAMESPACE"} & os.environ.keys()
+    assert run_tool() == 0
+    assert raftsim_cluster.value("a") == "b"
+    raftsim_cluster.kill("n1")
+    assert run_tool()
+
+def test_earlier_fixtures(shared_client, cleanup, raftsim_cluster):
+    assert os.environ["NOMAD_ADDR"] == raftsim_cluster.address
+    with pytest.raises(nomad.api.exceptions.BaseNomadException):
+        shared_client.status.leader.get_leader()
+    with pytest.raises(ConnectionRefusedError, match="raftsim_cluster.address"):
+        asyncio.run(asyncio.open_connection("127.0.0.1", PORT))
+
+@pytest.mark.raftsim(nodes=1, in_process=True, reuse=True)
+def test_other_address_is_kept(monkeypatch, request):
+    monkeypatch.setenv("NOMAD_ADDR", "http://127.0.0.1:2")
+    request.getfixturevalue("raftsim_cluster")
+    assert os.environ["NOMAD_ADDR"] == "http://127.0.0.1:2"
+
+def test_everything_is_restored():
+    assert {name: os.environ.get(name) for name in AT_IMPORT.keys() | os.environ.keys() if "NOMAD" in name} == {
+        name: value for name, value in AT_IMPORT.items() if "NOMAD" in name
+    }
+    socket.create_connection(("127.0.0.1", PORT)).close()
+"""
+
+
+@pytest.mark.parametrize(("shell", "workers"), [("unset", "-n0"), ("own server", "-n1"), ("elsewhere", "-n0")])
+def test_live_fixture_protects_a_server_on_the_default_port(pytester, monkeypatch, shell, workers):
+    pytester.makepyfile(NEXT_TO_OWN_SERVER)
+    with Decoy() as own_server, Decoy() as elsewhere:
+        port = own_server.url.rpartition(":")[2]
+        pytester.makeconftest(DEFAULT_PORT.format(port=port))
+        variables = {"OWN_PORT": port, "NOMAD_TOKEN": "secret", "NOMAD_CACERT": "ca.pem", "NOMAD_NAMESPACE": "mine"}
+        variables |= {
+            "own server": {"NOMAD_ADDR": own_server.url},
+            "elsewhere": {"NOMAD_ADDR": elsewhere.url, "SHELL_IS_ELSEWHERE": "1"},
+        }.get(shell, {})
+        for name, value in variables.items():
+            monkeypatch.setenv(name, value)
+        options = ("--disable-plugin-autoload", "-Werror", "-p", "xdist", "-p", "raftsim.pytest_plugin", workers)
+        result = pytester.runpytest_subprocess(*options)
+    result.assert_outcomes(passed=4)
+    assert (len(own_server.contacts), elsewhere.contacts) == (1, [])  # Only the test without the fixture connects.
+    assert result.stdout.str().count(f"listening on port {port}") == 1
 
 
 ON_NOMAD = """
@@ -82,6 +164,7 @@ def test_variables(raftsim_cluster):
 @pytest.mark.products
 @pytest.mark.skipif(not shutil.which("nomad"), reason="nomad isn't installed")
 def test_fixture_on_a_real_product_keeps_the_addresses_of_other_products(pytester, monkeypatch):
+    pytester.makeconftest(DEFAULT_PORT.format(port=0))
     pytester.makepyfile(ON_NOMAD)
     with Decoy() as decoy:
         for name, value in decoy.environment().items():

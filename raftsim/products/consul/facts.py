@@ -15,6 +15,7 @@ FACTS: Final = gossip_product(
     program="consul",
     old_package="1.7.3",
     address_variable="CONSUL_HTTP_ADDR",
+    client_port=8500,
     timeouts_source="Consul with raft_multiplier 5",
     removes_dead_s=16.0,
     removal_window_s=(5.0, 30.0),

@@ -72,6 +72,7 @@ FACTS: Final = Product(
     program="etcd",
     old_package="3.4.16",
     address_variable="ETCDCTL_ENDPOINTS",
+    client_port=2379,
     election=("1s", "2s"),
     timeouts_source="etcd",
     has_pre_vote_setting=True,

@@ -76,6 +76,7 @@ def vault_product(title: str, program: str) -> Product:
         title=title,
         program=program,
         address_variable=f"{program.upper()}_ADDR",
+        client_port=8200,
         timeouts_source=f"{title} with performance_multiplier 5",
         leader_setup_s=0.6,
         waits_for_forwarded_requests=True,
