@@ -15,7 +15,7 @@ from raftsim.machine import acl_commands, acl_records
 from raftsim.machine.acl_policy import Rules
 from raftsim.machine.acl_records import MANAGEMENT, PREFIX, Policy, Table, Token, Views, digest, in_slices
 from raftsim.machine.acl_roles import is_object, role_names, roles, with_roles
-from raftsim.machine.base import Change, Listener, Machine, Slices
+from raftsim.machine.base import Change, InvalidRequest, Listener, Machine, Slices
 from raftsim.machine.watches import Watches
 
 MAX_TOKENS: Final = 16_384
@@ -24,6 +24,8 @@ ANONYMOUS: Final = "anonymous"  # the policy for requests that have no token
 TOKENS: Final = "ACLToken"  # event topics
 POLICIES: Final = "ACLPolicy"
 ROLES: Final = "ACLRole"
+MERGED: Final = "acl-merged"  # the name of a query that combines others
+_MAX_MERGED: Final = 3
 
 # Command results.
 OK: Final = "ok"
@@ -55,10 +57,12 @@ class WithAcl:
     ("acl-tokens",) -> {"tokens": views, "index", "roles": the names of all roles, by ID}
     ("acl-policy", name) -> {"policy": view or None, "rules": parsed rules or None, "index"}
     ("acl-policies",) -> {"policies": views, "index"}
+    ("acl-access", digest of a secret or "") -> {"index": the last change that could affect what the token may list}
+    (MERGED, query, ...) -> the keys of all their results, and the highest "index". They all see the same state.
 
     If a single token in a response refers to roles, the response also includes "roles", which maps the ID of each
     existing role to its name. A token's view includes its secret. "index" is the index of the last change to the
-    objects in the response.
+    objects in the response, including those roles.
     """
 
     def __init__(self, machine: Machine, watches: Watches | None = None) -> None:
@@ -80,6 +84,7 @@ class WithAcl:
         self._table = table
         self._accessors = accessors
         self._sorted_tokens: Views | None = None  # cached, because one change can wake many blocking queries
+        self._links_roles = False  # whether any of those tokens has a role
 
     def copy(self) -> WithAcl:
         """Return a copy of the tokens and policies for trying ACL commands. It shares the inner state machine."""
@@ -110,6 +115,22 @@ class WithAcl:
         return _APPLY[kind](self, index, *fields)
 
     def query(self, query: tuple[Any, ...]) -> Any:
+        if isinstance(query, tuple) and query[:1] == (MERGED,):
+            return self._merged(query[1:])
+        return self._query_one(query)
+
+    def _merged(self, queries: tuple[Any, ...]) -> dict[str, Any]:
+        if len(queries) > _MAX_MERGED or not all(isinstance(query, tuple) for query in queries):
+            raise InvalidRequest(f"expected at most {_MAX_MERGED} queries")
+        merged: dict[str, Any] = {"index": 0}
+        for query in queries:
+            result = self._watches.run_part(self._query_one, query)
+            if not (isinstance(result, dict) and isinstance(result.get("index"), int)):
+                raise InvalidRequest("a query's result has no index")
+            merged |= result | {"index": max(merged["index"], result["index"])}
+        return merged
+
+    def _query_one(self, query: tuple[Any, ...]) -> Any:
         result = self._query_table(query)
         if result is None:
             return self._machine.query(query)
@@ -121,19 +142,23 @@ class WithAcl:
         match query:
             case ("acl", str(secret_digest)):
                 return self._permissions(secret_digest)
+            case ("acl-access", str(secret_digest)):
+                return {"index": self._access_index(secret_digest)}
             case ("acl-bootstrap",):
                 return {"index": table.bootstrap_index}
             case ("acl-token", str(accessor)):
                 token = table.tokens.get(accessor)
-                index = token.modify_index if token else table.tokens_index
+                index = _token_index(token, table) if token else table.tokens_index
                 names = token.policies if token else ()
                 return {"token": token and token.view(), "index": index} | _roles(names, table)
             case ("acl-tokens",):
                 if self._sorted_tokens is None:
                     tokens = sorted(table.tokens.values(), key=lambda token: (token.create_index, token.accessor))
                     self._sorted_tokens = Views(tokens)
+                    self._links_roles = any(map(_has_roles, tokens))
                 by_id = role_names(table.policies, table.policies)
-                return {"tokens": self._sorted_tokens, "index": table.tokens_index, "roles": by_id}
+                index = max(table.tokens_index, table.policies_index if self._links_roles else 0)
+                return {"tokens": self._sorted_tokens, "index": index, "roles": by_id}
             case ("acl-policy", str(name)):
                 policy = table.policies.get(name)
                 index = policy.modify_index if policy else table.policies_index
@@ -184,6 +209,13 @@ class WithAcl:
         self._set_table(replaced, accessors)
         self._report_restore()
 
+    def _access_index(self, secret_digest: str) -> int:
+        table = self._table
+        token = table.tokens.get(self._accessors.get(secret_digest, ""))
+        if token is not None and token.type == MANAGEMENT:  # It has always seen everything, unless it was updated.
+            return token.modify_index if token.modify_index > token.create_index else 0
+        return max(table.policies_index, token.modify_index if token else 0)
+
     def _permissions(self, secret_digest: str) -> dict[str, Any]:
         table = self._table
         token = table.tokens.get(self._accessors.get(secret_digest, ""))
@@ -197,7 +229,7 @@ class WithAcl:
             "texts": [policy.text for policy in policies],
             "missing": [name for name in linked if name not in rules],
             "changed": max(table.tokens_index, table.policies_index),
-            "index": table.tokens_index,
+            "index": _token_index(token, table) if token else table.tokens_index,
         }
         return permissions | _roles(names, table)
 
@@ -316,6 +348,15 @@ def _accessors_by_digest(table: Table) -> Slices[dict[str, str]]:
     """Return a mapping from each secret's digest to its token's accessor."""
     pairs = yield from in_slices(lambda token: (digest(token.secret), token.accessor), list(table.tokens.values()))
     return dict(pairs)
+
+
+def _has_roles(token: Token) -> bool:
+    return any(is_object(name) for name in token.policies)
+
+
+def _token_index(token: Token, table: Table) -> int:
+    """Return the index of the last change to a token, or to the roles whose names are shown with it."""
+    return max(token.modify_index, table.policies_index) if _has_roles(token) else token.modify_index
 
 
 def _roles(names: Iterable[str], table: Table) -> dict[str, Any]:

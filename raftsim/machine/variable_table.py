@@ -79,6 +79,7 @@ class VariableTable:
         self.watches.variable_changed(key)
         place = self._place_of.get(key)
         if place is None:
+            self._report_if_unused(variable.namespace)
             self._add(key, variable)
         else:
             self._writable(place).variables[key] = variable
@@ -110,6 +111,7 @@ class VariableTable:
             del self._blocks[place.number]
             del self._places[place.number]
             self._renumber(place.number)
+        self._report_if_unused(key[0])
 
     def fill(self, variables: list[Variable]) -> Slices[None]:
         """Add `variables`, which must be sorted, to an empty table."""
@@ -121,6 +123,17 @@ class VariableTable:
 
     def listed(self, namespace: str, prefix: str) -> VariableList:
         return VariableList(self._blocks_for_reader(namespace, prefix), namespace, prefix)
+
+    def for_namespaces(self) -> VariableList:
+        """Return an empty list whose `namespaces` and `has_namespace` describe the table."""
+        self.watches.namespaces_read()
+        self._readers += 1
+        return VariableList(self._blocks.copy(), "", _LAST)
+
+    def _report_if_unused(self, namespace: str) -> None:
+        """Report a namespace that's about to get its first variable, or has just lost its last."""
+        if self.watches.are_namespaces_watched() and not VariableList(self._blocks, "", "").has_namespace(namespace):
+            self.watches.namespaces_changed()
 
     def _blocks_for_reader(self, namespace: str, prefix: str) -> list[Block]:
         """Return the current blocks for a new reader of this prefix."""

@@ -23,6 +23,7 @@ SHARED_INDEX: Final[Scope] = ("index", "", "")  # the index of the last change t
 _VARIABLE: Final = "variable"
 _PREFIX: Final = "prefix"
 _ACL: Final[Scope] = ("acl", "", "")
+_NAMESPACES: Final[Scope] = ("namespaces", "", "")  # which namespaces contain variables
 _UNKNOWN: Final[Scope] = ("unknown", "", "")
 _NEVER: Final = 1 << 64  # exceeds every index
 
@@ -56,6 +57,25 @@ class Watches:
     def acl_read(self) -> None:
         if self._reads is not None:
             self._reads.append(_ACL)
+
+    def namespaces_read(self) -> None:
+        if self._reads is not None:
+            self._reads.append(_NAMESPACES)
+
+    def run_part(self, read: Callable[[tuple[Any, ...]], Any], query: tuple[Any, ...]) -> Any:
+        """Run one of several queries that make up a result. If it reports no reads, the others' must not hide that."""
+        reads = self._reads
+        count = 0 if reads is None else len(reads)
+        result = read(query)
+        if reads is not None and len(reads) == count:
+            reads.append(_UNKNOWN)
+        return result
+
+    def are_namespaces_watched(self) -> bool:
+        return _NAMESPACES in self._waiting
+
+    def namespaces_changed(self) -> None:
+        self._wake_scope(_NAMESPACES)
 
     def variable_changed(self, key: Key) -> None:
         if not self._waiting:

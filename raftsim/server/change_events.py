@@ -7,7 +7,8 @@ Subscribers are indexed by their filters, so a change costs nothing for those th
 read everything is idle. Its position moves to the next batch that it wants, however many others have been dropped.
 
 The buffer is kept in memory. After a restart, it holds the entries that the server reapplies. A server that is far
-behind (see server/node.py) reports only the most recent of those entries.
+behind (see server/node.py) reports only the most recent of those entries. `dropped_index` tells a new subscriber
+whether it's too late for some changes.
 """
 
 from __future__ import annotations
@@ -68,9 +69,15 @@ def _subjects_of(change: Change) -> list[Subject]:
 
 
 class Events:
-    """The ring buffer of changes, which acts as a state machine's `Listener`."""
+    """The ring buffer of changes, which acts as a state machine's `Listener`.
+
+    `dropped_index` is the index of the latest change that isn't in the buffer, or 0 if the buffer has them all.
+    `last_change` returns the index of the latest change to the current state (machine_layers.py).
+    """
 
     def __init__(self) -> None:
+        self.dropped_index = 0
+        self.last_change: Callable[[], int] = int
         self._ring: deque[Batch] = deque(maxlen=MAX_BATCHES)
         self._end = 0  # Sequence number of the next batch. The oldest batch in the ring is number `_end - len(_ring)`.
         self._subscribers: dict[Subscriber, None] = {}
@@ -78,6 +85,8 @@ class Events:
 
     def changed(self, change: Change) -> None:
         if not self._ring or self._ring[-1].index != change.index:
+            if len(self._ring) == self._ring.maxlen:
+                self.dropped_index = self._ring[0].index
             self._ring.append(Batch(change.index))
             self._end += 1
         self._ring[-1].changes.append(change)
@@ -90,6 +99,7 @@ class Events:
                 subscriber.wake(self._end - 1)
 
     def replaced(self) -> None:
+        self.dropped_index = max(self._ring[-1].index if self._ring else self.dropped_index, self.last_change())
         self._ring.clear()
         skipped = self._end
         self._end += 1  # Skip a number, so that even up-to-date subscribers get a Gap.

@@ -31,6 +31,7 @@ from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.sessions import Sessions
 from raftsim.machine.standard import is_standard, report_to
 from raftsim.machine.watches import Watches
+from raftsim.server.change_events import Events
 from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.server.rolling_upgrades import OldProtocolMachine
 
@@ -68,5 +69,14 @@ class MachineLayers:
         self.acl = WithAcl(self.autopilot, watches)
         if listener is not None:
             self.acl.listen(listener)
+        if isinstance(listener, Events):
+            listener.last_change = self._last_change
         versioned: Machine = OldProtocolMachine(self.acl, self.locks, peer_protocol) if is_old else self.acl
         self.continuity = WithContinuity(versioned, lease_keeping(machine), watches)
+
+    def _last_change(self) -> int:
+        """Return the index of the latest change to a token, a policy, or the default state machine's variables."""
+        index: int = self.acl.query(("acl", ""))["changed"]
+        if self.is_standard:
+            index = max(index, self.acl.query(("get", "", ""))["index"])
+        return index if index > 1 else 0  # Variables that were never written have index 1.

@@ -28,6 +28,7 @@ from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
 from raftsim.server.raft_status import reasons, removals, status, votes
 from raftsim.server.request_router import RequestRouter
+from raftsim.server.snapshot_restore import SnapshotRestore
 from raftsim.server.status_types import (
     LookupProblem,
     MemberStatus,
@@ -80,6 +81,16 @@ class NodeView:
     def has_data(self) -> bool:
         """Whether this server has received anything from a leader. The first entry only lists the initial servers."""
         return self._node.raft.log.last_index > 1
+
+    @property
+    def opaque_index(self) -> int:
+        """The last index, as clients see it, at which this server can't tell whether anything changed.
+
+        A lower index than the offset may be from another history. A custom state machine's snapshot doesn't say when
+        its state last changed.
+        """
+        node = self._node
+        return node.continuity.offset + (0 if node.layers.is_standard else node.snapshot_restore.restored_index)
 
     @property
     def leader_address(self) -> str:
@@ -220,6 +231,7 @@ class NodeParts(Protocol):
     duties: LeaderDuties
     latencies: LatencySamples
     continuity: WithContinuity
+    snapshot_restore: SnapshotRestore
     layers: MachineLayers
     applied_index: int
     durable_seq: int

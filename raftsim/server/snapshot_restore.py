@@ -20,6 +20,7 @@ class SnapshotRestore:
 
     def __init__(self, machine: Machine, disk: Disk) -> None:
         self.meta: SnapshotMeta | None = None
+        self.restored_index = 0  # of the last snapshot that was restored
         self._machine = machine
         self._disk = disk
         self._slices: Slices[None] | None = None
@@ -37,6 +38,7 @@ class SnapshotRestore:
         try:
             next(self._slices)
         except StopIteration:
+            self.restored_index = self.meta.index
             self.meta = self._slices = None
             return True
         except ValueError as error:

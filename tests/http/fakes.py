@@ -102,6 +102,7 @@ class FakeNode(NodeView):
     """Reads its facts from a `FakeAgent`."""
 
     has_data = True
+    opaque_index = 0
     has_standard_machine = False
     check_class_snapshot = None
 

@@ -7,6 +7,8 @@ import sys
 import pytest
 
 from raftsim.machine.acl_commands import delete_policies_command
+from raftsim.machine.acl_machine import MERGED
+from raftsim.machine.base import InvalidRequest
 from raftsim.machine.sessions import Sessions, register_command
 from raftsim.machine.variable_commands import delete_command, put_command
 from raftsim.machine.variable_table import MAX_COMPARED_PARTS
@@ -20,6 +22,7 @@ IDLE_QUERIES = {
     "prefix": lambda number: ("list", "default", f"idle/{number:04}"),
     "prefix in any namespace": lambda number: ("list", "*", f"idle/{number:04}"),
     "another namespace": lambda number: ("list", f"team-{number}", ""),
+    "namespaces": lambda _: (MERGED, ("acl-policies",), ("namespaces",)),
     "policy": lambda number: ("acl-policy", f"policy-{number}"),
 }
 
@@ -52,6 +55,8 @@ def lines_per_write(cluster):
 @pytest.mark.parametrize("kind", IDLE_QUERIES)
 def test_write_costs_the_same_with_idle_queries(kind, options):
     alone, cluster = WatchedCluster(), WatchedCluster()
+    cluster.write(put("existing"))
+    alone.write(put("existing"))
     outcomes = [cluster.block(IDLE_QUERIES[kind](number), **options) for number in range(1000)]
     cluster.evaluations.clear()
     assert lines_per_write(cluster) <= 1.1 * lines_per_write(alone)
@@ -85,6 +90,7 @@ def test_write_evaluates_each_affected_query_once():
 
 def test_restore_evaluates_every_query_and_leaves_it_indexed():
     cluster = WatchedCluster()
+    cluster.write(put("existing"))
     queries = [make(0) for make in IDLE_QUERIES.values()]
     for query in queries:
         cluster.block(query, after=1 << 50)
@@ -200,3 +206,16 @@ def test_finished_queries_leave_nothing_in_the_index(ending):
         cluster.leader.node.clients_gone([outcome.append for outcome in outcomes])
     assert all(outcomes)
     assert not any(table for table in vars(cluster.leader.node.continuity.watches).values() if isinstance(table, dict))
+
+
+def test_merged_query_of_a_custom_machine_is_woken():
+    cluster = WatchedCluster(lambda: Sessions(Variables()))
+    outcomes = cluster.block((MERGED, ("list", "*", ""), ("acl-access", "")))
+    cluster.write(put("a"))
+    assert [len(outcome.value["variables"]) for outcome in outcomes] == [1]
+
+
+@pytest.mark.parametrize("parts", [(1,), 4 * (("acl-policies",),), ((MERGED,),), (("session", 1),)])
+def test_invalid_merged_query_is_rejected(parts):
+    with pytest.raises(InvalidRequest):
+        WatchedCluster().leader.node.continuity.query((MERGED, *parts))

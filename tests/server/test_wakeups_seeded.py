@@ -253,6 +253,9 @@ class WakesEverything:
     def applied(self, _index):
         self.woken.update(self._waiting)
 
+    def are_namespaces_watched(self):
+        return False
+
     def _ignore(self, *_):
         pass
 

@@ -27,13 +27,14 @@ from raftsim.server.change_events import ANY, BATCHES_PER_READ, Batch, EventFilt
 
 HEARTBEAT_S: Final = 30.0
 HEARTBEAT: Final = b"{}\n"
+GAP: Final = "Gap"  # the topic that reports dropped events, to every subscriber
 
 
 def event_stream(request: HttpRequest, info: ServerInfo) -> Streamed:
     """Start an event stream.
 
     The stream ends if the client is too slow, if it has missed changes, or if its token's permissions change. The
-    client must then reconnect.
+    client must then reconnect. If the server no longer has the changes from `index` on, the first event says so.
     """
     index = _index(request.query.first("index") or "0")
     subscription = EventFilter(_topics(request.query.get("topic", [])), namespace(request.query))
@@ -72,12 +73,18 @@ async def _event_lines(
     permissions = PermissionWatcher(info, access, wakeup.set)
     heartbeat = Heartbeat(HEARTBEAT_S)
     try:
+        dropped = max(info.events.dropped_index, info.node.opaque_index)
+        # Take these before anything is sent. The oldest batch is dropped by the next write, which would end the stream.
+        first_batches = follower.take()
         yield HEARTBEAT
+        if 0 < index <= dropped:
+            gap = Change(dropped, GAP, "EventsDropped", "", "", {"FromIndex": index, "ToIndex": dropped})
+            yield _line(Batch(dropped, [gap]), locks=False)
         while True:
             wakeup.clear()
             if permissions.changed():
                 return
-            batches = follower.take()
+            batches, first_batches = first_batches or follower.take(), []
             if batches:
                 yield Computation(_lines(batches, access))
             if heartbeat.due():

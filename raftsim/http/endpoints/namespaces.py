@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from raftsim.http import request_response
 from raftsim.http.absent_objects import ENTERPRISE
-from raftsim.http.blocking_queries import blocking_query
+from raftsim.http.blocking_queries import visible_query
 from raftsim.http.endpoints.acl_common import STORED_OBJECTS, object_id, policy_change_response
 from raftsim.http.endpoints.pagination import list_response
 from raftsim.http.errors import HttpError, multierror
@@ -22,7 +22,7 @@ from raftsim.http.go_json import check_fields, check_strings, decode_body, json_
 from raftsim.http.go_values import quote, quote_excerpt
 from raftsim.http.node_requests import Steps, computed, node_handler
 from raftsim.http.notes import NOTE
-from raftsim.http.params import check_region, consistency_headers, regional_params
+from raftsim.http.params import ReadParams, check_region, consistency_headers, regional_params
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
 from raftsim.machine import acl_commands
@@ -50,8 +50,8 @@ def list_namespaces(request: HttpRequest, info: ServerInfo) -> Steps:
     A token sees only the namespaces that its policies mention.
     """
     params = regional_params(request, info)
-    result = (yield blocking_query(STORED_OBJECTS.query, params, info)).value
-    used = (yield _ALL_VARIABLES).value["variables"].namespaces()
+    result = (yield _read(request, params, info)).value
+    used = result["variables"].namespaces()
     namespaces = yield from computed(_namespaces(result["policies"], used))
     return list_response(
         request,
@@ -74,13 +74,18 @@ def handle_namespace(request: HttpRequest, info: ServerInfo) -> Steps:
     params = regional_params(request, info)
     if request.method == "DELETE":
         return (yield from _delete(name))
-    result = (yield blocking_query(STORED_OBJECTS.query, params, info)).value
-    used = [name] if (yield _ALL_VARIABLES).value["variables"].has_namespace(name) else []
+    result = (yield _read(request, params, info)).value
+    used = [name] if result["variables"].has_namespace(name) else []
     namespaces = yield from computed(_namespaces(result["policies"], used))
     headers = consistency_headers(result["index"], params, info)
     if (namespace := namespaces.get(name)) is None:
         return request_response.text_response(404, "Namespace not found", headers)
     return json_response(request, namespace, headers)
+
+
+def _read(request: HttpRequest, params: ReadParams, info: ServerInfo) -> Query:
+    variables = ("namespaces",) if info.node.has_standard_machine else _ALL_VARIABLES.query
+    return visible_query(request, params, info, STORED_OBJECTS.query, variables)
 
 
 def _put(request: HttpRequest, info: ServerInfo, path_name: str) -> Steps:

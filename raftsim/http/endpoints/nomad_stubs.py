@@ -13,7 +13,7 @@ from typing import Final
 
 from raftsim.http import request_response
 from raftsim.http.absent_objects import ABSENT, ENTERPRISE, AbsentKind, node_pool
-from raftsim.http.blocking_queries import blocking_query
+from raftsim.http.blocking_queries import blocking_query, visible_query
 from raftsim.http.endpoints.acl_common import require_acl
 from raftsim.http.errors import HttpError
 from raftsim.http.filters.expressions import Fields
@@ -50,7 +50,7 @@ def absent_routes() -> Iterator[tuple[str, Callable[[HttpRequest, ServerInfo], H
 def _list(kind: AbsentKind, request: HttpRequest, info: ServerInfo) -> Steps:
     """List the built-in objects of this kind, if any, or fail if there's no leader.
 
-    A blocking query always waits until it times out, because the list never changes.
+    A blocking query waits until it times out, unless the token's permissions for those objects change.
     """
     if request.method != "GET":
         raise _unsupported_error(kind, request)
@@ -61,12 +61,16 @@ def _list(kind: AbsentKind, request: HttpRequest, info: ServerInfo) -> Steps:
     if kind.has_uuids and (non_hex := re.search("[^0-9a-f-]", params.prefix)):
         problem = f"Invalid UUID: encoding/hex: invalid byte: U+{ord(non_hex[0]):04X} '{non_hex[0]}'"
         raise HttpError(500, f"{kind.singular} lookup failed: index error: {problem}")
-    yield blocking_query(("acl-bootstrap",), replace(params, index=MAX_INT64 if params.index else 0), info)
+    index = kind.index
+    if kind.built_in and info.acl is not None:
+        index = max(index, (yield visible_query(request, params, info, ("acl-policies",))).value["index"])
+    else:
+        yield blocking_query(("acl-bootstrap",), replace(params, index=MAX_INT64 if params.index else 0), info)
     names = [name for name in kind.built_in if name.startswith(params.prefix)]
     if names:
         names = yield from computed(_readable_pools(names, request.access))
     rows = [node_pool(name, kind.built_in[name]) for name in names]
-    return json_response(request, rows, consistency_headers(kind.index, params, info))
+    return json_response(request, rows, consistency_headers(index, params, info))
 
 
 @node_handler

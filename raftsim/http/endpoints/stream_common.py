@@ -53,14 +53,16 @@ class PermissionWatcher:
         self._follower = info.events.follow(subscription, access.as_of + 1, wake)
         self._access = access
         self._wall_ns = info.wall_ns
+        self._has_changed = False
+        self.changed()  # Read the buffer now, before a write can drop its oldest batch.
 
     def changed(self) -> bool:
         """Return whether the permissions may have changed, in which case the client must reconnect.
 
         Raises `Gap` if some changes were missed.
         """
-        changed = any(batch.index > self._access.as_of for batch in self._follower.take())
-        return changed or 0 < self._access.expires_ns <= self._wall_ns()
+        self._has_changed |= any(batch.index > self._access.as_of for batch in self._follower.take())
+        return self._has_changed or 0 < self._access.expires_ns <= self._wall_ns()
 
     def until_expiry_s(self) -> float:
         """Return how long to wait for the token to expire, which no change announces."""

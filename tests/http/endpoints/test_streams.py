@@ -14,9 +14,10 @@ import pytest
 from raftsim.http.endpoints import event_stream, log_monitor
 from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import Computation, Streamed, make_request
-from raftsim.machine.acl_permissions import Access
+from raftsim.machine.acl_permissions import EVERYTHING, Access
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.base import Change, run_to_completion
+from raftsim.server.change_events import MAX_BATCHES
 from tests.http.contract import REFUSED, TEXT, Case, check, names
 from tests.http.fakes import ADDRESSES, NOW_NS, Client, FakeAgent, Reply, member_of, status_of
 from tests.polling import eventually
@@ -254,6 +255,18 @@ def follow_events(agent: FakeAgent, access: Access, query: str = "topic=Variable
 
 def built(chunk: bytes | Computation) -> bytes:
     return run_to_completion(chunk.work) if isinstance(chunk, Computation) else chunk
+
+
+async def test_resumed_stream_survives_a_write_that_drops_the_oldest_entry(agent: FakeAgent) -> None:
+    for index in range(2, MAX_BATCHES + 3):
+        agent.events.changed(changed_variable(index, "a"))
+    answer = follow_events(agent, EVERYTHING, "index=2")
+    assert await next_lines(answer) == [{}]
+    agent.events.changed(changed_variable(MAX_BATCHES + 3, "a"))
+    [gap] = await next_lines(answer)
+    assert gap["Events"][0]["Payload"] == {"FromIndex": 2, "ToIndex": 2}
+    assert (await next_lines(answer))[0]["Index"] == 3
+    await answer.chunks.aclose()
 
 
 async def next_lines(answer: Streamed) -> list[dict[str, Any]]:

@@ -21,6 +21,7 @@ from raftsim.bughunt.agent_swarm.oracle.variable_checks import Listing, check_li
 from raftsim.bughunt.agent_swarm.oracle.variable_users import DATA, KEYS, as_document, has_timed_out, list_url
 from raftsim.client.errors import Refused
 from raftsim.client.variables import Deleted, Put
+from raftsim.http.endpoints.event_stream import GAP
 
 _NAMESPACE: Final = "default"
 _LISTING: Final = Listing(_NAMESPACE, DATA)
@@ -156,9 +157,11 @@ class StreamReader(Watcher):
     _index = 0
     _last: Version | None = None  # the current stream's last event
     _opened_at = 0.0
+    _gap_index = 0  # the end of the gap that the current stream has reported
 
     async def watch(self) -> None:
         self._last = None
+        self._gap_index = 0
         topics = "".join(f"&topic=Variable:{key.path}" for key in _STREAMED_KEYS)
         timeout_s = _FINAL_WAIT_S if self.is_finishing else self.rng.choice([3, 10, 40])
         url = f"/v1/event/stream?index={self._index}{topics}"
@@ -180,6 +183,11 @@ class StreamReader(Watcher):
     def _check(self, call: Call, document: Document) -> None:
         self.truth.results.count("stream event")
         index = document["Index"]
+        if document["Events"][0]["Topic"] == GAP:
+            if self._last is not None or not 0 < self._index <= index:
+                self.truth.fail(WATCHES, call, f"reported a gap in the wrong place: {document}")
+            self._gap_index = index
+            return
         committed = (version for ledger in self.truth.histories(call) for version in reversed(ledger.versions))
         at_index = (version for version in committed if version.visible_index == index)
         version = next((version for version in at_index if _stream_line(version) == document), None)
@@ -197,12 +205,12 @@ class StreamReader(Watcher):
         if self._last is not None:
             between = versions[self._last.index + 1 : version.index]
             return next((other for other in between if other.is_restore or _stream_line(other)), None)
-        # A server has no events from before its last snapshot or restore.
-        snapshot_index = max(run.restored_index for run in self.truth.receivers(call))
+        # A new stream starts with what the server has, which is nothing from before its last snapshot or restore.
+        snapshot_index = 0 if self._index else max(run.restored_index for run in self.truth.receivers(call))
         for other in reversed(versions[snapshot_index + 1 : version.index]):
-            if other.is_restore or other.visible_index < self._index:
+            if other.visible_index < max(self._index, self._gap_index + 1) or (other.is_restore and not self._index):
                 break
-            if _stream_line(other):
+            if other.is_restore or _stream_line(other):
                 return other
         return None
 

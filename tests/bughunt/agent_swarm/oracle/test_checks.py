@@ -15,6 +15,7 @@ from raftsim.client.client import Client
 from raftsim.client.errors import Refused
 from raftsim.client.server_choice import Connections
 from raftsim.http import authorization, outcome_errors
+from raftsim.http import blocking_queries
 from raftsim.http.endpoints import event_stream, operator_raft, snapshot, variable_locks, variables
 from raftsim.machine import sessions
 from raftsim.machine.acl_permissions import Access
@@ -60,7 +61,8 @@ def run_client(cluster):
 
 @pytest.mark.parametrize(("method", "target"), [("read", KEY), ("read_list", Listing("*", ""))])
 def test_a_read_from_a_lagging_follower(inject, method, target):
-    inject(variables, "blocking_query", lambda _, query, *_rest: Query(query, stale=True))
+    for module in (variables, blocking_queries):
+        inject(module, "blocking_query", lambda _, query, *_rest: Query(query, stale=True))
     with running(3) as cluster:
         _, follower = isolate_follower(cluster)
         cluster.put()
@@ -245,7 +247,7 @@ def in_one_slice(result):
             "skipped",
         ),
         ("stream", event_stream, "_line", lambda line, batch, locks: line(batch, locks=locks) * 2, "after index"),
-        ("blocking", variables, "blocking_query", lambda _, query, *_rest: Query(query), "before its wait expired"),
+        ("blocking", blocking_queries, "blocking_query", lambda _, query, *_rest: Query(query), "before its wait expired"),
     ],
 )
 def test_a_wrong_watch(inject, kind, owner, name, bug, text):
