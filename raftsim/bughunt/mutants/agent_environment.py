@@ -113,5 +113,5 @@ def unknown_token_accepted() -> None:
     edit(
         load("http.authorization"),
         "_check_token",
-        ("    try:", '    if lookup["token"] is None:\n        return\n    try:'),
+        ("    request.access =", '    if lookup["token"] is None:\n        return\n    request.access ='),
     )

@@ -14,8 +14,7 @@ from raftsim.bughunt.agent_swarm.oracle.writes import FORBIDDEN_ID, Write
 from raftsim.client.client import Client
 from raftsim.client.errors import Refused
 from raftsim.client.server_choice import Connections
-from raftsim.http import authorization, outcome_errors
-from raftsim.http import blocking_queries
+from raftsim.http import authorization, blocking_queries, outcome_errors
 from raftsim.http.endpoints import event_stream, operator_raft, snapshot, variable_locks, variables
 from raftsim.machine import sessions
 from raftsim.machine.acl_permissions import Access
@@ -247,7 +246,13 @@ def in_one_slice(result):
             "skipped",
         ),
         ("stream", event_stream, "_line", lambda line, batch, locks: line(batch, locks=locks) * 2, "after index"),
-        ("blocking", blocking_queries, "blocking_query", lambda _, query, *_rest: Query(query), "before its wait expired"),
+        (
+            "blocking",
+            blocking_queries,
+            "blocking_query",
+            lambda _, query, *_rest: Query(query),
+            "before its wait expired",
+        ),
     ],
 )
 def test_a_wrong_watch(inject, kind, owner, name, bug, text):
