@@ -13,12 +13,10 @@ from collections.abc import Iterable
 from ipaddress import ip_address
 from typing import Final
 
+from raftsim.ops.logs.reading.secrets import REDACTED, without_secrets
 from raftsim.ops.logs.reading.timestamps import TIMESTAMP
 
 _WORD: Final = r"[^\W_][\w.-]{0,252}+"
-_SECRET_KEY: Final = (
-    r"(?i:token|secret(?:[_-]?id)?|passw(?:or)?d|pwd|credentials?|authorization|encrypt|[_-]key|apikey)"
-)
 # Fields whose values are the product's own vocabulary, or free text that's redacted word by word.
 _DESCRIPTIVE_KEY: Final = re.compile(
     r"(?i)(?:^|[@_.-])(?:err|errors?|msg|message|reason|level|caller|logger|module|type|state|status|method|alarm|code"
@@ -42,15 +40,6 @@ _CERTIFICATE_NAMES: Final = re.compile(r"valid for ((?>(?:[\w.*:-]++, )+))not ")
 _TOKEN: Final = re.compile(
     rf"""
       (?P<time>(?-x:{TIMESTAMP.pattern}))
-    | (?P<pem>-----BEGIN\ [A-Z ]{{1,40}}-----[\w+/=\s]*+)
-    | (?P<secret_key>(?:[\w-]{{0,30}}?{_SECRET_KEY}"?(?:=|:(?=")|:\ (?="|[a-zA-Z.-]{{0,40}}\d))\ ?"?|\b(?=Bearer\ )
-        |(?<!\S)--?[\w-]{{0,30}}?(?:token|password|secret)\ )
-        (?:Bearer\ |Basic\ )?)
-      (?P<secret>(?<==")[^"]{{1,200}}+(?=")|[^\s",]++)
-    | (?<=://)(?P<login>[^\s/@"]{{1,300}}+)(?=@)
-    | (?P<token>\b(?:hv[sbr]|[sbr])\.[\w-]{{20,}}+|\beyJ[\w.-]{{20,}}+|\bK10\w{{20,}}+::\S++
-        |(?<![\w+/])(?=[a-z0-9+/]{{0,40}}[A-Z])[A-Za-z0-9+/]{{20,}}+={{1,2}}(?![\w"]\w)
-        |(?<![\w+/])(?=[A-Za-z0-9/]{{0,43}}\+)[A-Za-z0-9+/]{{44}}(?![\w+/]))
     | (?P<encoded>(?<=\[)(?>(?:\d{{1,3}}\ ){{8,}})\d*)
     | (?P<source>(?<![\w@./+-])[\w@./+-]{{1,300}}\.go\b)
     | (?P<email>(?<![\w.+-])[\w.+-]{{1,64}}+@[A-Za-z][\w-]{{0,60}}+\.[\w.-]++)
@@ -90,7 +79,7 @@ class Redactor:
     """Replaces identifying text. `vocabulary` has more lowercase words that never identify anyone."""
 
     def __init__(self, vocabulary: Iterable[str]) -> None:
-        self._vocabulary = {*_COMMON_WORDS.split(), *vocabulary}
+        self._vocabulary = {*_COMMON_WORDS.split(), REDACTED.lower(), *vocabulary}
         self._names = set[str]()
         self._aliases: dict[str, str] = {}
         self._counts = Counter[str]()
@@ -126,17 +115,15 @@ class Redactor:
                 self.add_name(name)
 
     def redact(self, text: str) -> str:
-        return _TOKEN.sub(self._replacement, text)
+        return _TOKEN.sub(self._replacement, without_secrets(text))
 
     def _replacement(self, match: re.Match[str]) -> str:
         text = match[0]
         match match.lastgroup:
             case "time":
                 return text
-            case "secret":
-                return f"{match['secret_key']}REDACTED"
-            case "pem" | "encoded" | "token" | "login":
-                return "REDACTED"
+            case "encoded":
+                return REDACTED
             case "source":
                 return "/".join(text.split("/")[-2:]) if not text.startswith("/") else text.rpartition("/")[2]
             case "email":

@@ -6,6 +6,7 @@
 - `selection.py` picks the records that are worth parsing, because most lines in a large log are routine.
 - `parse_line.py` parses a record. It uses `wrappers.py` for prefixes such as journald's, `json_records.py` for JSON,
   `formats.py` for the loggers' text formats, and `timestamps.py`.
+- `secrets.py` removes tokens, passwords, and keys from a parsed record.
 - `scan.py` runs those steps over a file, and `continuations.py` joins messages that span several lines.
 - `product_detection.py` decides which product wrote each line.
 - `file_names.py` derives server names from paths.

@@ -12,6 +12,7 @@ from raftsim.ops.logs.reading.continuations import MOST_CONTINUATIONS, join_cont
 from raftsim.ops.logs.reading.formats import SERVER_OUTPUT, has_level
 from raftsim.ops.logs.reading.parse_line import parse_line
 from raftsim.ops.logs.reading.parsed_line import ParsedLine
+from raftsim.ops.logs.reading.secrets import remove_secrets
 from raftsim.ops.logs.reading.selection import Candidate, Keywords, Selector
 from raftsim.ops.logs.reading.sources import Source
 from raftsim.ops.logs.reading.stacks import CRASH_PREFIXES, STACK_RECORDS, add_stack
@@ -139,6 +140,7 @@ def _parse_chosen(
             for continuation in range(next_unread, next_unread + used):
                 keywords += chosen[continuation][0] if continuation in chosen else ()
             next_unread += used
+        remove_secrets(parsed)
         line = ScannedLine(parsed, block.numbers[position], keywords, count)
         if parsed.timestamp is None and keywords:
             earlier, later = timestamps.around(position)

@@ -1,0 +1,81 @@
+"""No output of `explain` contains a secret from a log, and the details of an error survive."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.ops.logs.reading.secrets import without_secrets
+
+# Every secret contains "acce55".
+UUID = "acce5500-1111-2222-3333-444455556666"
+VAULT = "hvs.acce55ABCDEFGHIJKLMNOPQRSTUV"
+SECRETS = [
+    f"bad response token={VAULT}",
+    f"GET /v1/auth/token/lookup/{VAULT} failed",
+    f"GET /login?next=x%3D{VAULT}",
+    f"unexpected body:\n{VAULT}",
+    "lookup of s.acce55ABCDEFGHIJKLMNOPQR failed",
+    f"request failed: url=/v1/kv/a?token={UUID}&dc=east",
+    f"X-Nomad-Token: {UUID}",
+    f"headers=map[X-Consul-Token:[{UUID}]]",
+    f'ACL token "{UUID}" not found',
+    f"Secret ID    = {UUID}",
+    f'body={{"SecretID":"{UUID}"}}',
+    f'body="{{\\"client_token\\": \\"{UUID}\\"}}"',
+    "invalid auth token: acce55ABCDEFGHIJ.15",
+    "bootstrap token acce55.0123456789abcdef has expired",
+    "Authorization: Bearer acce55",
+    "Authorization: Basic acce55==",
+    'password="correct horse acce55"',
+    f'token="{"x" * 300}acce55"',
+    "NOMAD_TOKEN='acce55'",
+    'Get "https://root:acce55@example.com/": EOF',
+    "jwt eyJacce55abcdefghijklmnop.eyJacce55.acce55 expired",
+    "git clone failed for ghp_acce55abcdefghijklmnopqrstuvwxyz",
+    "server --token acce55",
+    "bad key Acce55abcdefghijklmnopqrstuvwxyzABCDEFGHIJK=",
+]
+
+
+def log_lines(text: str) -> list[str]:
+    time = "2024-03-01T11:02:15.300Z"
+    record = {"@level": "error", "@message": "request failed", "@module": "nomad", "@timestamp": time, "error": text}
+    return [
+        f"{time} [ERROR] agent: error starting agent: error={json.dumps(text)}",
+        f"{time} [ERROR] nomad.raft: failed to heartbeat to: peer=10.0.0.2:4647 error={json.dumps(text)}",
+        f"{time} [WARN]  nomad: {' '.join(text.split())}",
+        json.dumps(record),
+    ]
+
+
+@pytest.mark.parametrize("text", SECRETS)
+def test_no_output_has_the_secret(text: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    for number, line in enumerate(log_lines(text)):
+        log, report = tmp_path / "n1.log", tmp_path / f"{number}.html"
+        log.write_text(f"{line}\n")
+        for flags in ([f"-report={report}"], ["-json"], ["-json", "-anonymize"]):
+            assert main(["explain", *flags, str(log)]) == 0
+        output = capsys.readouterr().out + report.read_text(encoding="utf-8")
+        assert "acce55" not in output.lower(), line
+        assert "REDACTED" in output
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "failed to renew token: x509: certificate signed by unknown authority",
+        "failed to look up token: 403 Permission denied",
+        "failed to create token: 10.0.0.1:8200 is sealed",
+        "ACL token not found",
+        "missing Bearer token",
+        'encrypt=true token="" secret=<nil> peer-key=/etc/etcd/peer.key',
+        f"failed to contact: server-id={UUID} peer=nomad-s.us-east-1-production-cluster:4647",
+        "open /var/lib/etcd/member/wal/0000000000000001-00000000000a1b2c.wal: no space left on device",
+    ],
+)
+def test_details_of_an_error_are_kept(text: str) -> None:
+    assert without_secrets(text) == text
