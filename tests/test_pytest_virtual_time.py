@@ -65,6 +65,14 @@ def test_each_seed_runs_and_failure_is_reproducible(pytester: pytest.Pytester, p
     assert trace.exists()
 
 
+def test_trace_does_not_overwrite_a_test(pytester):
+    file = pytester.makepyfile(test_mine="async def test_nothing(virtual_cluster): pass")
+    source = file.read_bytes()
+    plugins = ("--disable-plugin-autoload", "-p", "raftsim.pytest_plugin")
+    assert pytester.runpytest_subprocess(*plugins, "--virtual-trace", file).ret == pytest.ExitCode.USAGE_ERROR
+    assert file.read_bytes() == source
+
+
 FAILURES = """
 import asyncio
 

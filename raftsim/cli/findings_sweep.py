@@ -11,6 +11,8 @@ from typing import Final
 
 from raftsim.base.errors import Failure
 from raftsim.base.phrases import counted
+from raftsim.base.report_kinds import REPORT_DATA, data_file
+from raftsim.cli.arguments.output_files import announce_file, announce_trace
 from raftsim.cli.printing import findings_output, grader_output
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.signals import interruptible
@@ -42,6 +44,7 @@ class FindingsSweep:
         self._streams_output = streams_output
         self._investigated: dict[int, Finding] = {}  # keyed by the example's seed
         self._announced_count = 0
+        self._has_chosen_directory = False
         self._stop_code = 0  # the exit code, if the sweep stopped early
 
     def run(self, workers: int, executor: str, directory: str, *, shrink_effort: int) -> None:
@@ -49,6 +52,7 @@ class FindingsSweep:
         sweep = self._sweep
         self._show_seeds()
         sweep.subject.check()
+        self._has_chosen_directory = bool(directory)
         path = findings_directory(directory, sweep.subject.name, sweep.seeds)
         try:
             with interruptible():
@@ -73,17 +77,26 @@ class FindingsSweep:
         report = SweepReport(sweep, found, self._baseline)
         findings = report.findings
         report.write_files()
+        written_trace = ""
         if findings:
             if trace and findings[0].details:
-                shutil.copyfile(findings[0].details.trace, trace)
+                written_trace = shutil.copyfile(findings[0].details.trace, trace)
         elif (trace or self._streams_output) and not self._stop_code:
             failure_page.record(report.result, trace, sys.stdout if self._streams_output else None)
+            written_trace = trace
         if junit:
             Path(junit).write_text(grader_output.junit(report.result), encoding="utf-8")
         if as_json:
             print(json.dumps(report.document()))
         else:
             findings_output.show(report)
+        for finding in findings:
+            if self._has_chosen_directory and finding.details:  # The output has named its Markdown file and its page.
+                announce_file(REPORT_DATA.label, data_file(finding.details.page))
+                announce_file("log", finding.details.log)
+                announce_trace(finding.details.trace)
+        announce_trace(written_trace)
+        announce_file("JUnit results", junit)
         if self._stop_code or findings:
             return self._stop_code or VIOLATED
         return UNDECIDED if report.result.undecided else PASS

@@ -18,6 +18,7 @@ from typing import Any, Final
 import pytest
 
 from raftsim.agent.import_state_machine import resolve_from
+from raftsim.base.input_files import is_input
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.pytest_plugin.virtual_state import (
     CLUSTER,
@@ -59,6 +60,11 @@ def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
         options["machine"] = resolve_from(item.path.parent, options["machine"])
     if (only_seed := item.config.getoption("--virtual-seed")) is not None:
         seeds = [only_seed]
+    trace = item.config.getoption("--virtual-trace")
+    if trace and is_input(trace):
+        pytest.exit(
+            f"--virtual-trace: can't overwrite {trace} because the tests import it", pytest.ExitCode.USAGE_ERROR
+        )
     item.config.stash[WAS_DEBUGGED] = False
     action_records: list[ActionRecord] = []
     skips = []
@@ -66,7 +72,7 @@ def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
         for index, seed in enumerate(seeds):
             if index > 0:
                 _clear_captured_output(item.funcargs)
-            attempt = Attempt(seed, trace=item.config.getoption("--virtual-trace"), **options)
+            attempt = Attempt(seed, trace=trace, **options)
             start_s = monotonic()
             try:
                 action_records.append(_run_once(item, test, attempt))

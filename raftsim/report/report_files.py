@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.base.report_kinds import DATA_INDENT, REPORT_DATA, data_file
 from raftsim.report.report_model import Run, document
 from raftsim.report.report_page import page
 
@@ -19,9 +20,8 @@ def write_report(file: str, runs: Sequence[Run]) -> None:
 
 def save_report(file: str, page: str, data: Mapping[str, Any]) -> None:
     """Write `page` to `file`, and write `data` to a .json file with the same base name. Raises Failure."""
-    path = Path(file)
     try:
-        path.write_text(page, encoding="utf-8")
-        path.with_suffix(".json").write_text(json.dumps(data, ensure_ascii=True, indent=1) + "\n", encoding="utf-8")
+        Path(file).write_text(page, encoding="utf-8")
+        REPORT_DATA.write(data_file(file), json.dumps(data, ensure_ascii=True, indent=DATA_INDENT) + "\n")
     except OSError as error:
         raise Failure(f"-report: can't write {error.filename}: {error.strerror}", code=BAD_INPUT) from None

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import suppress
 from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
@@ -72,6 +73,13 @@ def find(name: str) -> tuple[Path, str]:
         message = f"scenario not found{_hint(stem, known)}. Run 'raftsim list' to see the available scenarios"
         raise BadScenario(name, [Problem.without_position(message)])
     return path, str(path) if is_user_scenario(path) else stem
+
+
+def scenario_files(arguments: Iterable[str]) -> Iterator[str]:
+    """Yield the file of each argument that `find` can resolve."""
+    for argument in arguments:
+        with suppress(BadScenario):
+            yield str(find(argument)[0])
 
 
 def shell_quote(name: str) -> str:

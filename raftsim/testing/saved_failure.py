@@ -11,6 +11,7 @@ import subprocess
 from pathlib import Path
 from typing import Final
 
+from raftsim.base.derived_files import FileKind
 from raftsim.base.system import RUN_MODULE
 from raftsim.scenario.language.read_scenario import MACHINE_KEYS
 from raftsim.scenario.language.yaml_output import read, write
@@ -19,6 +20,8 @@ from raftsim.scenario.run_options import mutant_flag
 MAX_UNSHRUNK_STEPS: Final = 10  # A short scenario is left alone, because it matches the steps that Hypothesis prints.
 SHRINK_RUNS: Final = 500
 SHRINK_TIMEOUT_S: Final = 120
+# A scenario that a user saved with `save_scenario` has the placeholder instead of its path.
+SAVED_FAILURE: Final = FileKind("saved failure", rb"# To replay: raftsim run (?!FILE )")
 
 
 def replay_hint(path: Path, seed: int, mutant: str) -> str:

@@ -56,7 +56,7 @@ from raftsim.testing.hypothesis_versions import (
 )
 from raftsim.testing.plain_storms import generate_plain_storm
 from raftsim.testing.replica_invariants import require_not_false, watch_replicas
-from raftsim.testing.saved_failure import replay_hint, shrink_in_place, violated_invariant
+from raftsim.testing.saved_failure import SAVED_FAILURE, replay_hint, shrink_in_place, violated_invariant
 from raftsim.testing.storms import KEYS, PREFIX, StormScope, generate_storm
 from raftsim.testing.strategies import fault_steps, membership_changes
 from raftsim.testing.tested_cluster import Step, TestedCluster
@@ -354,6 +354,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
         self.cluster._recording.allow_faults_without_effect()
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
+            SAVED_FAILURE.check(path)
             self.cluster.save_scenario(path, hint)
         except (OSError, ValueError) as error:
             show(f"Can't save this example as a scenario: {error}")

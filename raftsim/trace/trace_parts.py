@@ -7,12 +7,12 @@ state at that point, expressed as events. The trace itself isn't modified and is
 from __future__ import annotations
 
 import gzip
-import zlib
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from raftsim.base.derived_files import FileKind, json_start
 from raftsim.trace.event_json import compact, plain
 from raftsim.trace.events import CRASH, FAULT, ROLE, Event
 from raftsim.trace.state_checkpoint import LATEST_KINDS, OTHER_STATE_KINDS, StateCheckpoint
@@ -22,8 +22,7 @@ LONG_EVENTS: Final = 100_000  # the web UI loads shorter traces in full
 PART_EVENTS: Final = 10_000
 MAX_PARTS: Final = 200  # Maximum number of parts. When it's exceeded, every second part is dropped.
 MAX_MARKS: Final = 500  # maximum number of election and fault markers
-_HEAD: Final = b'{"schema":"raftsim.parts/'
-_HEAD_BYTES: Final = 1024  # enough compressed data to find the schema
+TRACE_INDEX: Final = FileKind("trace index", json_start("parts"))
 _TAIL_BYTES: Final = 64  # these trailing bytes identify the trace
 
 
@@ -85,8 +84,7 @@ class PartsWriter:
         """
         file = parts_file(self._path)
         with suppress(OSError):
-            if not _is_replaceable(file):
-                return
+            TRACE_INDEX.check(file)
             if self._events < LONG_EVENTS:
                 file.unlink(missing_ok=True)
                 return
@@ -98,17 +96,6 @@ class PartsWriter:
 
 def parts_file(trace: str | Path) -> Path:
     return Path(f"{trace}.parts")
-
-
-def _is_replaceable(file: Path) -> bool:
-    """Return whether the file is missing, empty, or a trace index. Raises OSError."""
-    if not file.exists():
-        return True
-    with file.open("rb") as opened:
-        content = opened.read(_HEAD_BYTES)
-    with suppress(zlib.error):
-        return not content or zlib.decompressobj(zlib.MAX_WBITS | 16).decompress(content).startswith(_HEAD)
-    return False
 
 
 def tail(trace: str | Path) -> str:

@@ -55,6 +55,15 @@ def assert_replays(notes, message, capsys):
     assert message in " ".join(capsys.readouterr().out.split())
 
 
+def test_users_scenario_with_the_same_name_is_kept():
+    mine = "# To replay: raftsim run FILE -seed=1\nname: mine\n"
+    SAVED.parent.mkdir()
+    SAVED.write_text(mine, encoding="utf-8")
+    notes = fail("commit quorum")
+    assert SAVED.read_text(encoding="utf-8") == mine
+    assert any("already exists" in note and SAVED.name in note for note in notes)
+
+
 def test_long_scenario_is_shrunk(capsys):
     Path("random.py").write_text("raise ImportError", "utf-8")  # A user's file must not hide a standard module.
     notes = fail("commit quorum")

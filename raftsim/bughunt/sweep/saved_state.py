@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import json
+import re
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
 from raftsim import __version__
+from raftsim.base.derived_files import FileKind, json_start
 from raftsim.base.input import LimitExceeded
 from raftsim.base.input.nesting import load_json
 from raftsim.base.input.size import read_file
@@ -17,6 +20,10 @@ from raftsim.bughunt.sweep.tally import Tally
 STATE_SCHEMA: Final = "raftsim.sweep-state/1"
 FILE: Final = "state.json"
 MAX_BYTES: Final = 64 << 20  # maximum size of a state file
+STATE: Final = FileKind("sweep state", json_start("sweep-state"))
+_RESULT_INDENT: Final = 2
+SEED_RESULT: Final = FileKind("seed result", json_start("seed", indent=_RESULT_INDENT))
+_TEMPORARY: Final = f"{FILE}.new"
 
 
 class BadState(Exception):
@@ -28,21 +35,32 @@ class SweepDirectory:
 
     def __init__(self, path: Path, subject: Subject, seeds: range) -> None:
         self.path = path
+        self._seeds = seeds
         identity = {"version": __version__, "seeds": [seeds.start, seeds.stop - 1], **subject.identity()}
         self._identity: dict[str, Any] = identity
+
+    def endangered_files(self, *, keeps_results: bool) -> Iterator[tuple[Path, FileKind]]:
+        """Yield the files that the sweep could replace, each with the kind that it would write."""
+        if self.path.is_dir():
+            yield from ((self.path / name, STATE) for name in (FILE, _TEMPORARY))
+        for seed, path in self._result_names():
+            if keeps_results and seed in self._seeds:
+                yield path, SEED_RESULT
+
+    def results(self) -> list[Path]:
+        """Return the result files that a sweep has written."""
+        return [path for _, path in self._result_names() if SEED_RESULT.is_at(path)]
 
     def begin(self) -> None:
         """Create the directory, and delete any results from an earlier sweep."""
         self.path.mkdir(parents=True, exist_ok=True)
-        for old in self.path.glob("seed-*.json"):
+        for old in self.results():
             old.unlink()
 
     def save(self, tally: Tally) -> None:
         """Replace the state file atomically."""
-        temporary = self.path / f"{FILE}.new"
-        temporary.write_text(
-            json.dumps({"schema": STATE_SCHEMA, "sweep": self._identity, "tally": tally.plain()}), "utf-8"
-        )
+        temporary = self.path / _TEMPORARY
+        STATE.write(temporary, json.dumps({"schema": STATE_SCHEMA, "sweep": self._identity, "tally": tally.plain()}))
         temporary.replace(self.path / FILE)
 
     def load(self) -> Tally:
@@ -69,4 +87,10 @@ class SweepDirectory:
 
     def keep(self, result: Result) -> None:
         """Write a result to its own file."""
-        (self.path / f"seed-{result.seed}.json").write_text(json.dumps(result.plain(), indent=2) + "\n", "utf-8")
+        text = json.dumps(result.plain(), indent=_RESULT_INDENT) + "\n"
+        SEED_RESULT.write(self.path / f"seed-{result.seed}.json", text)
+
+    def _result_names(self) -> list[tuple[int, Path]]:
+        """Return the files that are named like a seed's result, in order of their seeds."""
+        matches = ((re.fullmatch(r"seed-(0|[1-9][0-9]*)", path.stem), path) for path in self.path.glob("seed-*.json"))
+        return sorted((int(match[1]), path) for match, path in matches if match)

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import os
+import re
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Final
 
+from raftsim.base.derived_files import FileKind
+from raftsim.base.report_kinds import REPORT_DATA, REPORT_PAGE
 from raftsim.base.worker_pool import processes
 from raftsim.bughunt.plans.plan_file import PlanFile, plan_text
 from raftsim.bughunt.single_run.plan_run import run_plan_file
@@ -24,8 +28,20 @@ from raftsim.scenario.run_options import RunOptions
 REPORT_LIMIT: Final = 20  # matches the number of failures that the terminal shows
 
 
-def write_sweep_report(file: str, subject: Swarm | ScenarioSubject, result: SweepResult) -> None:
-    """Write the reports. `result` is the sweep's result in the format that `-json` prints. Raises Failure."""
+def endangered_reports(file: str, seeds: range) -> Iterator[tuple[Path, FileKind]]:
+    """Yield the existing files that a failure's report could replace, each with the kind that it would write."""
+    index_page = Path(file)
+    pattern = re.compile(rf"{re.escape(index_page.stem)}-seed-(0|[1-9][0-9]*)\.(html|json)")
+    for path in sorted(index_page.parent.glob("*-seed-*")):
+        if (match := pattern.fullmatch(path.name)) and int(match[1]) in seeds:
+            yield path, REPORT_PAGE if match[2] == "html" else REPORT_DATA
+
+
+def write_sweep_report(file: str, subject: Swarm | ScenarioSubject, result: SweepResult) -> list[Path]:
+    """Write the reports, and return the failures' pages. Raises Failure or OSError.
+
+    `result` is the sweep's result in the format that `-json` prints.
+    """
     path = Path(file)
     seeds = [
         failure["first_seed"] for failure in result["failures"][:REPORT_LIMIT] if failure["failed_check"] != EXCEPTION
@@ -34,8 +50,10 @@ def write_sweep_report(file: str, subject: Swarm | ScenarioSubject, result: Swee
     if seeds:
         with processes(min(os.cpu_count() or 1, len(seeds))) as pool:
             for seed, run in zip(seeds, pool.map(partial(_run_seed, subject), seeds), strict=True):
+                REPORT_PAGE.check(path.with_name(names[seed]))
                 write_report(str(path.with_name(names[seed])), [run])
     save_report(file, index(result, names, LABELS), result)
+    return [path.with_name(name) for name in names.values()]
 
 
 def _run_seed(subject: Swarm | ScenarioSubject, seed: int) -> Run:

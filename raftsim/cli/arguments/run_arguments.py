@@ -10,7 +10,6 @@ from typing import Any, Final
 
 import click
 
-from raftsim.cli.arguments.file_arguments import check_report_file, check_writable
 from raftsim.cli.arguments.machine_arguments import check_machine
 from raftsim.cli.arguments.scenario_arguments import check_mutant, duration_option
 from raftsim.scenario.run_options import RunOptions
@@ -38,11 +37,6 @@ def run_options(flags: Mapping[str, Any], *, many: bool) -> RunOptions:
     for option, conflicting, message in _CONFLICTS:
         if {option, conflicting} <= present:
             fail(message)
-    if flags["report"] is not None:
-        check_report_file(flags["report"])
-    for option in ("junit", "logs"):
-        if flags[option]:
-            check_writable(option, flags[option])
     if flags["on"] and not flags["live"]:
         fail("-on requires -live: only raftsim's own servers can run in virtual time")
     if flags["slack"] is not None and not flags["live"]:

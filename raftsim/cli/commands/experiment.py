@@ -11,6 +11,7 @@ from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.base.phrases import counted
 from raftsim.base.worker_pool import processes
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
+from raftsim.cli.arguments.output_files import OutputFiles, announce_file
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import result_line
@@ -52,6 +53,7 @@ def experiment(*, name: str, trials: int | None, seed: int, j: int, draw: bool, 
     The exit code is 0 if every result is within tolerance, 1 if any isn't, and 2 for invalid options. The same seed
     gives the same results regardless of the number of processes.
     """
+    OutputFiles().add("svg", svg)
     report = _run(name, trials, seed, j)
     if svg:
         _write(Path(svg), report)
@@ -59,6 +61,7 @@ def experiment(*, name: str, trials: int | None, seed: int, j: int, draw: bool, 
         show_json(_to_json(report))
     else:
         print("\n".join(_lines(report, draw=draw)))
+    announce_file("plots", svg)
     return WITHIN if report.holds else OUTSIDE
 
 

@@ -7,9 +7,10 @@ from collections.abc import Iterator, Sequence
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
-from raftsim.cli.arguments.file_arguments import bad_traces, check_writable, write_new
+from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.log_files import are_logs
+from raftsim.cli.arguments.output_files import OutputFiles, announce_file, write_new
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.log_analysis import explain_logs
 from raftsim.cli.printing.log_layout import TerminalLayout
@@ -36,7 +37,7 @@ from raftsim.trace.server_names import Names
     usage_code=BAD_INPUT,
 )
 @click.argument("files", metavar="LOG... | TRACE [EVENT]", nargs=-1, required=True, type=click.Path(allow_dash=True))
-@option("anonymize", help="Replace names, addresses, IDs, paths, and tokens so that you can share the output.")
+@option("anonymize", help="Replace names, addresses, IDs, and paths so that you can share the output.")
 @option(
     "product",
     value="NAME",
@@ -62,7 +63,8 @@ def explain(
 
     raftsim labels each conclusion as a proven cause, a likely cause, or only a symptom, and follows it with what to do
     and the log lines that support it. Only a proven cause gets advice that removes a server or discards data. A digest
-    of the remaining warnings and errors comes last. Nothing is sent over the network.
+    of the remaining warnings and errors comes last. Tokens, passwords, and keys are replaced with REDACTED. Nothing is
+    sent over the network.
 
     For a TRACE, raftsim lists the key events: leader changes, commits, configuration changes, faults, unsuccessful
     requests, and the verdict. Each line starts with the event's time and number. If you pass an EVENT number, raftsim
@@ -95,9 +97,9 @@ def _explain_logs(
     report: str | None,
     form: OutputFormat | None,
 ) -> None:
-    for name, file in (("scenario", scenario), ("report", report)):
-        if file:
-            check_writable(name, file)
+    outputs = OutputFiles()
+    outputs.add_new("scenario", scenario)
+    outputs.add_new("report", report)
     logs, conclusions = explain_logs(files, anonymous=anonymize, product=(product or "").lower())
     if report:
         write_new(report, timeline_page.page(logs, conclusions))
@@ -108,6 +110,8 @@ def _explain_logs(
         form.show(json_output.document(logs, conclusions))
     else:
         print(text_output.text(logs, conclusions, TerminalLayout()))
+    announce_file("report", report)
+    announce_file("scenario", scenario)
     if scenario and not conclusions:
         raise Failure("-scenario: the logs contain no incidents")
     if scenario and not scenario_text:

@@ -13,8 +13,9 @@ from typing import IO, Final
 import click
 
 from raftsim.base.errors import BAD_INPUT, failing
-from raftsim.cli.arguments.file_arguments import bad_traces, reject_input_as_output
+from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.arguments.output_files import OutputFiles, announce_file
 from raftsim.cli.printing.terminal import data_output
 from raftsim.machine.variable_commands import decode_command
 from raftsim.trace.client_history import UnsupportedHistory
@@ -67,7 +68,7 @@ def export(*, form: str, file: str, key: str, out: str | None) -> None:
         click.get_current_context().fail(f'Unknown format "{form}". Supported formats: {", ".join(_FORMATS)}')
     if key and form != "edn":
         click.get_current_context().fail("-key only works with the edn format")
-    reject_input_as_output([file], {"out": out})
+    OutputFiles([file]).add("out", out)
     with bad_traces(), TemporaryFile("w+", encoding="utf-8", errors="backslashreplace", newline="") as text:
         with failing(UnsupportedHistory, file):
             if not _convert(form, file, key, text, None):
@@ -75,6 +76,7 @@ def export(*, form: str, file: str, key: str, out: str | None) -> None:
         text.seek(0)
         with nullcontext(data_output()) if out is None else open(out, "w", encoding="utf-8") as target:
             copyfileobj(text, target)
+    announce_file("export", out)
 
 
 def _convert(form: str, file: str, key: str, text: IO[str], names: Names | None) -> bool:

@@ -8,8 +8,8 @@ from typing import Final
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
-from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command
+from raftsim.cli.arguments.output_files import write_new
 from raftsim.cli.printing.results import suggestion
 from raftsim.scenario.language.read_scenario import NAME
 from raftsim.scenario.library import DIRECTORY

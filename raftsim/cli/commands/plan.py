@@ -12,8 +12,8 @@ import click
 
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import scenario_completion
-from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
+from raftsim.cli.arguments.output_files import OutputFiles, announce_report
 from raftsim.cli.arguments.scenario_arguments import do_option
 from raftsim.cli.printing import plan_output, plan_rehearsal_output, runbook_output
 from raftsim.cli.printing.progress import Progress
@@ -28,6 +28,7 @@ from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN
 from raftsim.ops.plan.read_plan import read_plan
 from raftsim.ops.plan.safe_order import suggest as suggest_order
 from raftsim.ops.plan.step_safety import SimulationProgress
+from raftsim.scenario.library import scenario_files
 
 EXIT_CODES: Final = {SAFE: 0, AT_RISK: 1, OUTAGE: 1, IMPOSSIBLE: 1, UNKNOWN: 3}
 SEEDS: Final = 3
@@ -105,13 +106,10 @@ def plan(
     The exit code is 0 if the plan is safe, 1 if it's unsafe or impossible, 2 for invalid input, and 3 if raftsim
     can't tell.
     """
-    if report is not None:
-        check_report_file(report)
-        reject_input_as_output([scenario], {"report": str(Path(report).with_suffix(".json"))})
-    if out:
-        check_writable("out", out)
-    reject_input_as_output([scenario], {"out": out, "report": report})
     loaded = read_plan(scenario, do, partial(show_hint, even_if_piped=True))
+    outputs = OutputFiles(scenario_files([scenario]))
+    outputs.add_report(report)
+    outputs.add("out", out)
     programs = None
     if on:
         from raftsim.cli.commands import plan_rehearsal  # noqa: PLC0415 - only -on needs local clusters
@@ -147,8 +145,7 @@ def plan(
         from raftsim.ops.plan.plan_report import write_report  # noqa: PLC0415 - only -report needs HTML
 
         write_report(report, assessment, suggestion.order if suggestion else None, failure)
-        if not as_json:
-            print(f"Report: {report}")
+        announce_report(report, as_json=as_json)
     code = EXIT_CODES[assessment.outcome]
     return plan_rehearsal.exit_code(rehearsal, code) if on else code
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments import cluster_arguments
-from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.arguments.output_files import OutputFiles, write_new
 from raftsim.cli.printing.cluster_notices import show_selection
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import data_output
@@ -54,6 +54,7 @@ def record(*, name: str | None, file: str) -> None:
     The exit code is 0 if a scenario was created, 2 for invalid input, 3 if there's nothing to record, and 4 if the
     cluster doesn't exist.
     """
+    OutputFiles().add_new("o", file)
     with failing(ClusterError, code=UNREACHABLE):
         directory = select_cluster(name, ADDRESS_VARIABLES)
         plan = load_plan(directory)

@@ -10,6 +10,7 @@ from typing import Final
 import click
 
 from raftsim import __version__
+from raftsim.base.derived_files import FileKind
 from raftsim.base.errors import Failure
 from raftsim.base.system import RUN_MODULE
 from raftsim.cli.arguments.go_style_options import command
@@ -25,6 +26,7 @@ version | -v | -version | --version) echo 'Nomad v{nomad} (raftsim v{version})' 
 *) exec {raftsim} "$@" ;;
 esac
 """
+_STAND_IN: Final = FileKind("stand-in", b"#!/bin/sh\n# Written by 'raftsim shim'")
 
 
 @command(
@@ -42,10 +44,10 @@ def shim(*, directory: Path) -> None:
     command = shlex.join([*RUN_MODULE, "raftsim"])
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        if path.exists() and "raftsim shim" not in path.read_text(errors="replace")[:200]:
+        if path.exists() and not _STAND_IN.is_at(path):
             raise Failure(f"{path} already exists and wasn't created by raftsim")
         temp_path = path.with_name(f".nomad-{os.getpid()}")
-        temp_path.write_text(_SCRIPT.format(raftsim=command, nomad=NOMAD, version=__version__))
+        _STAND_IN.write(temp_path, _SCRIPT.format(raftsim=command, nomad=NOMAD, version=__version__))
         temp_path.chmod(0o755)
         temp_path.replace(path)
     except OSError as error:

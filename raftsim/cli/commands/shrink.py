@@ -22,15 +22,16 @@ from raftsim.cli.arguments import (
     scenario_arguments,
     scenario_completion,
 )
-from raftsim.cli.arguments.file_arguments import reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.arguments.machine_arguments import machine_option
+from raftsim.cli.arguments.output_files import OutputFiles, announce_file
 from raftsim.cli.arguments.scenario_arguments import mutant_option, tier_option
 from raftsim.cli.arguments.sweep_arguments import load_subject
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import result_line, suggestion
 from raftsim.cli.printing.terminal import wrapped
 from raftsim.scenario.language.load import PROGRAM
+from raftsim.scenario.library import scenario_files
 from raftsim.scenario.run_options import MAX_SEED
 
 SHRUNK: Final = 0
@@ -98,8 +99,8 @@ def shrink(
     """
     scenario_arguments.check_mutant(mutant)
     machine_arguments.check_machine(machine)
-    reject_input_as_output([subject], {"o": file})
     target = load_subject(subject, storm, mutant, machine, tier)
+    OutputFiles(scenario_files([subject])).add("o", file)
     runs = Budget(budget)
     if getattr(target, "file", "").endswith(PROGRAM):
         raise Failure(
@@ -149,6 +150,7 @@ def _show(result: Result, summary: str, document: dict[str, Any] | None, file: s
             raise Failure(f"-o: can't write {file}: {error.strerror}", code=BAD_INPUT) from None
     if document is not None:
         print(json.dumps(document))
+        announce_file("scenario", file)
     elif file:
         print(summary)
     else:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 import time
+from collections.abc import Sequence
 from concurrent.futures import BrokenExecutor
 from pathlib import Path
 from typing import Final
@@ -12,19 +13,20 @@ import click
 
 from raftsim.base.errors import BAD_INPUT
 from raftsim.base.phrases import counted
+from raftsim.base.report_kinds import REPORT_DATA, data_file
 from raftsim.base.tiers import AGENT, Tier
 from raftsim.bughunt.sweep import saved_state, seed_result, sweep_output
 from raftsim.bughunt.sweep.seed_result import FAILED
 from raftsim.bughunt.sweep.sweep_job import SweepJob, open_executor
-from raftsim.bughunt.sweep.sweep_report import write_sweep_report
+from raftsim.bughunt.sweep.sweep_report import endangered_reports, write_sweep_report
 from raftsim.cli.arguments import (
     machine_arguments,
     scenario_arguments,
     scenario_completion,
 )
-from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, jobs_option, option
 from raftsim.cli.arguments.machine_arguments import machine_option
+from raftsim.cli.arguments.output_files import OutputFiles, announce_file, announce_report
 from raftsim.cli.arguments.scenario_arguments import mutant_option, tier_option
 from raftsim.cli.arguments.sweep_arguments import load_subject, parse_seeds
 from raftsim.cli.printing.compile_hint import compile_hint
@@ -35,6 +37,7 @@ from raftsim.cli.printing.terminal import show
 from raftsim.cli.process_setup import wants_compiled_build
 from raftsim.compiled import import_hook
 from raftsim.local_cluster.state_dir import state_dir
+from raftsim.scenario.library import scenario_files
 
 PASS: Final = 0
 VIOLATED: Final = 1
@@ -42,6 +45,7 @@ VACUOUS: Final = 3
 WORKERS_FAILED: Final = 4
 INTERRUPTED: Final = 130
 KEEP: Final = ("failures", "all", "none")
+_NAMED_RESULTS: Final = 20
 
 
 @command(
@@ -142,16 +146,12 @@ def sweep(
     is_slow = wants_compiled_build("sweep", [subject, f"-mutant={mutant}"]) and not import_hook.is_used()
     scenario_arguments.check_mutant(mutant)
     machine_arguments.check_machine(machine)
-    reject_input_as_output([subject], {"junit": junit, "report": page})
-    if page:
-        check_report_file(page)
-    if junit:
-        check_writable("junit", junit)
     target = load_subject(subject, storm, mutant, machine, tier)
     seed_range = parse_seeds(seeds)
     files = saved_state.SweepDirectory(
         Path(folder) if folder else state_dir() / "sweeps" / target.name, target, seed_range
     )
+    _check_outputs(subject, files, seed_range, keep=keep, page=page, junit=junit)
     job = SweepJob(target, seed_range, files, keep=keep, flags=f" -executor={executor}" if executor else "")
     start = time.perf_counter()
     job.prepare(resume=resume)
@@ -165,11 +165,36 @@ def sweep(
         show_json(document)
     else:
         print("\n".join(summary_lines(job, wall_s)))
+    if folder:
+        announce_file(saved_state.STATE.label, files.path / saved_state.FILE)
+        _announce_results(files.results())
+    announce_file("JUnit results", junit)
     if page:
-        write_sweep_report(page, target, document)
-        if not as_json:
-            print(f"Report: {page}")
+        for failure_page in write_sweep_report(page, target, document):
+            announce_file("failure report", failure_page)
+            announce_file(REPORT_DATA.label, data_file(failure_page))
+        announce_report(page, as_json=as_json)
     return code or _exit_code(job)
+
+
+def _check_outputs(
+    subject: str, files: saved_state.SweepDirectory, seeds: range, *, keep: str, page: str, junit: str
+) -> None:
+    outputs = OutputFiles(scenario_files([subject]))
+    outputs.add("junit", junit)
+    if page:
+        outputs.add_report(page)
+        for path, kind in endangered_reports(page, seeds):
+            outputs.add_derived("report", path, kind)
+    for path, kind in files.endangered_files(keeps_results=keep != "none"):
+        outputs.add_derived("dir", path, kind)
+
+
+def _announce_results(results: Sequence[Path]) -> None:
+    for path in results[:_NAMED_RESULTS]:
+        announce_file(saved_state.SEED_RESULT.label, path)
+    if rest := results[_NAMED_RESULTS:]:
+        show(f"... and {counted(len(rest), 'more seed result')}, up to {rest[-1]}", stream=sys.stderr)
 
 
 def _run(job: SweepJob, executor: str, workers: int, *, suggests_compile: bool) -> int:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import os
+import shlex
 import sys
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -15,8 +17,9 @@ import click
 from raftsim import grader
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.base.phrases import counted
-from raftsim.cli.arguments.file_arguments import check_writable, read_text, reject_input_as_output, write_new
+from raftsim.cli.arguments.file_arguments import read_text
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.arguments.output_files import OutputFiles, announce_file, announce_trace, write_new
 from raftsim.cli.arguments.sweep_arguments import parse_seeds
 from raftsim.cli.findings_sweep import FindingsSweep
 from raftsim.cli.printing import grader_output
@@ -24,6 +27,7 @@ from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.signals import interruptible
 from raftsim.grader.findings.baseline import MAX_BASELINE_BYTES, BadBaseline, Baseline, parse_baseline
+from raftsim.grader.findings.finding_files import endangered_files
 from raftsim.grader.lab import build
 from raftsim.grader.libraries.loading import build_library
 from raftsim.grader.libraries.pinned import PinnedLibrary
@@ -207,11 +211,7 @@ def test(
     for flag, value in sweep_flags.items():
         if value and not keep_going:
             context.fail(f"-{flag} requires -keep-going")
-    reject_input_as_output([source, baseline_file or source], {"trace": trace, "junit": junit})
     baseline = None if baseline_file is None else _read_baseline(baseline_file)
-    for name, output_path in (("trace", trace), ("junit", junit)):
-        if output_path:
-            check_writable(name, output_path)
     default_servers = MIXED if lab else Options().servers
     part = only or ""
     options = Options(servers or default_servers, LAB_PARTS.get(part, part))
@@ -219,6 +219,9 @@ def test(
     finite_seeds = SEEDS if library is None else LIBRARY_SEEDS
     default_seeds = MAX_SEEDS if is_endless else finite_seeds
     seed_range = (seeds or range(default_seeds)) if seed is None else range(seed, seed + 1)
+    inputs = [source, baseline_file or "", *_source_files(program, lab)]
+    check_outputs = partial(_check_outputs, inputs, seed_range, trace=trace, junit=junit, directory=directory)
+    check_outputs()
     streams_output = seed is not None and not as_json
     with failing(BadImplementation, code=BAD_INPUT), Progress() as progress:
         lab_command: tuple[str, ...] = ()
@@ -232,6 +235,9 @@ def test(
             pinned = _prepare_library(library, progress)
             source = str(pinned)
         subject = UserRaft(source, options, is_program=file is None, lab=lab_command, library=pinned)
+        if file:
+            subject.load()
+            check_outputs()  # The file's imports are only known now.
         workers = j or os.cpu_count() or 1
         if keep_going:
             sweep = FindingsSweep(replace(subject, flags=replay_flags), seed_range, progress, streams_output, baseline)
@@ -246,9 +252,28 @@ def test(
     if junit:
         Path(junit).write_text(grader_output.junit(result), encoding="utf-8")
     grader_output.show(result, recorded, as_json=as_json)
+    announce_trace(trace)
+    announce_file("JUnit results", junit)
     if result.failure:
         return VIOLATED
     return UNDECIDED if result.undecided else PASS
+
+
+def _check_outputs(inputs: list[str], seeds: range, *, trace: str, junit: str, directory: str) -> None:
+    outputs = OutputFiles(inputs)
+    outputs.add("trace", trace)
+    outputs.add("junit", junit)
+    for path, kind in endangered_files(Path(directory), seeds) if directory else ():
+        outputs.add_derived("dir", path, kind)
+
+
+def _source_files(program: str | None, lab: str | None) -> list[str]:
+    """Return the files that the implementation in -exec or -lab may consist of."""
+    if lab:
+        return [str(path) for pattern in ("*.go", "go.mod", "go.sum") for path in Path(lab).rglob(pattern)]
+    with suppress(ValueError):  # Loading the program reports the unbalanced quote.
+        return shlex.split(program or "")
+    return []
 
 
 def _read_baseline(file: str) -> Baseline:

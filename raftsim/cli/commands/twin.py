@@ -18,8 +18,8 @@ from raftsim.base.input import LimitExceeded
 from raftsim.base.input.size import read_file_or_stdin
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.cluster_choice import chosen_cluster, given_options
-from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.arguments.output_files import OutputFiles, write_new
 from raftsim.cli.printing.results import command_line
 from raftsim.cli.printing.terminal import show
 from raftsim.ops.twin.cluster_model import build_model
@@ -75,6 +75,7 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str, product:
 
     The exit code is 2 if a file can't be read, or if a line in its table of servers can't be parsed.
     """
+    OutputFiles().add_new("out", out)
     outputs, source = (_read_files(file), ", ".join(file)) if file else _query(clients)
     try:
         cluster = merge(outputs)

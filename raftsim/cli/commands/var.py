@@ -14,8 +14,8 @@ from raftsim.api_client.client import ApiError, Client, record, records, reporte
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments import variable_options
 from raftsim.cli.arguments.client_options import with_client
-from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, number_option, option
+from raftsim.cli.arguments.output_files import write_new
 from raftsim.cli.arguments.variable_spec import Spec, is_spec, read_spec
 from raftsim.cli.printing import variable_conflict, variable_output
 from raftsim.cli.printing.output_format import OutputFormat

@@ -35,6 +35,7 @@ def findings_directory(chosen: str, name: str, seeds: range) -> Path:
 def _free_up_space(directory: Path) -> None:
     """Delete an earlier sweep's files in `directory`, and the oldest directories next to it."""
     shutil.rmtree(directory, ignore_errors=True)
-    by_age = sorted(directory.parent.glob("*"), key=lambda other: other.stat().st_mtime, reverse=True)
+    sweeps = (other for other in directory.parent.glob("*") if re.search(r"-seed(s-\d+)?-\d+$", other.name))
+    by_age = sorted(sweeps, key=lambda other: other.stat().st_mtime, reverse=True)
     for old in by_age[MAX_SWEEPS - 1 :]:
         shutil.rmtree(old, ignore_errors=True)

@@ -11,6 +11,7 @@ from typing import Final
 
 from raftsim.base.worker_pool import processes
 from raftsim.check.violation import Violation
+from raftsim.grader.findings.finding_files import KINDS, LOG, MARKDOWN, PAGE, TRACE, base_path
 from raftsim.grader.findings.sweep import Group
 from raftsim.grader.findings.symptoms import Observation, describe_symptom, observe
 from raftsim.grader.invariants.rules import LAB_CHECKS
@@ -25,8 +26,6 @@ from raftsim.grader.simulating.run import Run, RunResult
 MAX_FINDINGS: Final = 30  # number of groups that get a report
 MAX_SHRUNK: Final = 12  # number of groups whose run is shrunk
 MAX_SHRINK_CALLS: Final = 40_000  # calls into the implementation for each run, which leaves time for the other groups
-_PAGE: Final = ".html"
-_TRACE: Final = ".jsonl.gz"
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,19 +52,19 @@ class Details:
 
     @property
     def markdown(self) -> Path:
-        return self.base.with_suffix(".md")
+        return self.base.with_suffix(MARKDOWN)
 
     @property
     def log(self) -> Path:
-        return self.base.with_suffix(".log")
+        return self.base.with_suffix(LOG)
 
     @property
     def page(self) -> Path:
-        return self.base.with_suffix(_PAGE)
+        return self.base.with_suffix(PAGE)
 
     @property
     def trace(self) -> Path:
-        return self.base.with_suffix(_TRACE)
+        return self.base.with_suffix(TRACE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,10 +135,12 @@ class Investigation:
         full_run = Run(subject.load(), example.seed, subject.options, replace(plan, is_impatient=False))
         observation = observe(full_run, subject.library)
         result = GraderResult(subject, [example], example, example.seed, plan)
-        base = self.directory / f"seed-{example.seed}"
-        trace = str(base.with_suffix(_TRACE))
+        base = base_path(self.directory, example.seed)
+        for suffix, kind in KINDS.items():  # A file may have appeared during the sweep.
+            kind.check(base.with_suffix(suffix))
+        trace = str(base.with_suffix(TRACE))
         recorded = result.record(trace, sys.stdout if self.streams_output else None)
-        page = failure_page.write_report(base.with_suffix(_PAGE), result, recorded, trace, is_shrunk=shrinks)
+        page = failure_page.write_report(base.with_suffix(PAGE), result, recorded, trace, is_shrunk=shrinks)
         if not is_simulated:
             observation = Observation(recorded.ending)
         reported = ReportedRun(recorded, page)

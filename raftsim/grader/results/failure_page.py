@@ -19,6 +19,7 @@ from raftsim.report.read_trace import read_trace
 from raftsim.report.recording import recording
 from raftsim.report.report_model import CodePlace, Diagnosis, Facts, Run
 
+_OWN_NAME: Final = re.compile(r"[\w-]*-\d+\.(?:html|json|jsonl\.gz(?:\.parts)?)")
 MAX_FILES: Final = 60  # number of files to keep from recent runs (each run has three)
 _ABOUT_RUN: Final = "The shortest run found that violates the invariant."
 _ABOUT_WHOLE_RUN: Final = "A run that violates the invariant, with all of its faults."
@@ -53,7 +54,9 @@ def _reports_directory() -> Path:
     directory = state_dir() / "tests"
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        for old_file in sorted(directory.iterdir(), key=lambda file: file.stat().st_mtime)[:-MAX_FILES]:
+        # RAFTSIM_HOME may be a directory that already had a `tests` directory.
+        own_files = (file for file in directory.iterdir() if _OWN_NAME.fullmatch(file.name))
+        for old_file in sorted(own_files, key=lambda file: file.stat().st_mtime)[:-MAX_FILES]:
             old_file.unlink()
     except OSError as error:
         raise Failure(unwritable(directory, error), code=BAD_INPUT) from None

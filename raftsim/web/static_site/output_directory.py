@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fnmatch
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -55,9 +56,15 @@ def _existing_files(directory: Path) -> Iterator[Path]:
 
 
 def _read_checksums(path: Path) -> dict[str, str]:
-    """Read the checksum file and return the digests, keyed by filename."""
-    lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
-    return {name: digest for digest, _, name in (line.partition("  ") for line in lines)}
+    """Read the checksum file and return the digests, keyed by filename.
+
+    Raises Failure if it isn't a site's. The name is common, and the files that it lists are about to be deleted.
+    """
+    lines = path.read_text(encoding="utf-8", errors="replace").splitlines() if path.exists() else []
+    checksums = {name: digest for digest, _, name in (line.partition("  ") for line in lines)}
+    if checksums and not ("index.html" in checksums and fnmatch.filter(checksums, "tour/*.jsonl.gz")):
+        raise Failure(f"{path} wasn't written by 'raftsim site'. Choose a different directory", code=BAD_INPUT)
+    return checksums
 
 
 def _digest(path: Path) -> str:

@@ -41,12 +41,13 @@ def test_no_scenario_is_written_without_a_violation(tmp_path: Path, capsys: pyte
     assert not file.exists()
 
 
-def test_unwritable_file_gives_a_one_line_error(
+def test_unwritable_file_is_rejected_before_the_search(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     vote_forgotten(monkeypatch)
-    assert main(["explore", "-terms=1", "-entries=0", f"-scenario={tmp_path}"]) == 1
-    assert capsys.readouterr().err == f"{tmp_path}: error: can't write the file: Is a directory\n"
+    assert main(["explore", "-terms=1", "-entries=0", f"-scenario={tmp_path}"]) == 2
+    output = capsys.readouterr()
+    assert (output.out, output.err.splitlines()[0]) == ("", f"-scenario: can't write {tmp_path}: it's a directory")
 
 
 def test_inexpressible_path_gives_a_one_line_error(

@@ -306,4 +306,4 @@ def test_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pytes
     ending = json.loads(gzip.decompress(Path(crash).read_bytes()).splitlines()[-1])
     assert (ending["digest"], ending["verdict"]) == (report["digest"], report["verdict"])
     assert main(["run", CRASH, "-seed=5", f"-trace={tmp_path}/no/such"]) == 2
-    assert f"can't write the trace to {tmp_path}/no/such: No such file or directory" in capsys.readouterr().err
+    assert f"-trace: can't write {tmp_path}/no/such: the directory" in capsys.readouterr().err

@@ -69,6 +69,14 @@ def test_user_files_are_preserved(tmp_path: Path, capsys: pytest.CaptureFixture[
     assert main(["site", str(tmp_path)]) == 0
 
 
+def test_files_in_the_users_own_checksum_file_are_preserved(tmp_path: Path) -> None:
+    (tmp_path / "index.html").write_text("mine")
+    (tmp_path / "SHA256SUMS").write_text(f"{hashlib.sha256(b'mine').hexdigest()}  index.html\n")
+    before = files(tmp_path)
+    assert main(["site", str(tmp_path)]) == 2
+    assert files(tmp_path) == before
+
+
 def test_unwritable_directory_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "file").touch()
     for path in (tmp_path / "file", tmp_path / "file" / "site"):

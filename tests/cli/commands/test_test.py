@@ -61,7 +61,7 @@ def test_command_explains_the_shortest_run(tmp_path) -> None:
     result = subprocess.run(words, cwd=tmp_path, env=home, capture_output=True, text=True, check=False)
     answer = json.loads(result.stdout)
     failure = answer["failure"]
-    assert (result.returncode, answer["verdict"], result.stderr) == (1, "fail", "")
+    assert (result.returncode, answer["verdict"], result.stderr) == (1, "fail", "Trace: run.jsonl\n")
     line = int(re.match(r"boss.py:(\d+) in ", failure["place"])[1])
     assert "self.node.apply" in SOURCE.splitlines()[line - 1]
     assert "election safety" in {rule for group in answer["not_checked"] for rule in group["rules"]}

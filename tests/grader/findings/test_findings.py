@@ -111,7 +111,8 @@ def test_each_symptom_is_announced_once_on_stderr(tmp_path, capsys) -> None:
     output = capsys.readouterr()
     findings = sorted(json.loads(output.out)["findings"], key=lambda finding: finding["seeds"])
     assert len(findings) == 2
-    for line, finding in zip(output.err.splitlines(), findings, strict=True):
+    announcements = [line for line in output.err.splitlines() if str(tmp_path / "seed-") not in line]
+    for line, finding in zip(announcements, findings, strict=True):
         assert line.startswith(f"Seed {finding['seeds'][0]} failed: {finding['symptom']['message'].rstrip('#')}")
         assert "#" not in line
 
