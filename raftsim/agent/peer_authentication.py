@@ -14,7 +14,7 @@ from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored
 from raftsim.raft.roles import LEARNER, VOTER
-from raftsim.server.requests import ChangeMembership, ContactServers, Request
+from raftsim.server.requests import ChangeMembership, ContactServers, Join, Request
 
 _STEPS: Final = (
     "Generate a key with 'raftsim operator gossip keyring generate', and set it as server.encrypt on every server. "
@@ -55,4 +55,4 @@ def seeks_peers(request: Request, own: tuple[str, str]) -> bool:
     """Return whether `request` would contact or add another server. `own` is this server's ID and address."""
     if isinstance(request, ChangeMembership):
         return any(op in (LEARNER, VOTER) and (id or address) not in own for op, id, address in request.changes)
-    return isinstance(request, ContactServers)
+    return isinstance(request, ContactServers) or (isinstance(request, Join) and request.id not in own)

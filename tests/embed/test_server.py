@@ -84,6 +84,16 @@ async def test_results_are_copies_and_queries_can_block(embed):
     assert (before["lines"], after["lines"]) == ((), ("a",))
 
 
+async def test_acls_need_a_key_for_peers(embed, addresses):
+    async with embed(config={"acl.enabled": True}) as server:
+        with pytest.raises(Refused, match="accepts no peers"):
+            await server.add_peer(addresses[1])
+    config = {"acl.enabled": True, "server.encrypt": "a" * 32}
+    async with embed(config=config) as server, embed(1, peers=[], config=config) as added:
+        await server.add_peer(added.address)
+        await added.command(b"a")
+
+
 async def test_remote_client_gets_the_same_results(embed):
     async with embed(machine=standard_machine) as server, Client([server.address]) as client:
         await client.put("a", {"b": "c"})

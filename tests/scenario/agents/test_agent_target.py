@@ -129,6 +129,18 @@ def test_server_cannot_start_at_an_address_that_was_reused():
         assert "another host is using the address" in target.halted("n1")
 
 
+def test_moved_servers_find_each_other_with_acls():
+    with Cluster.simulated(tier="agent", cluster={"raft_protocol": 3, "acl": True}) as cluster:
+        cluster.wait_for_leader()
+        cluster.run("1s")
+        for name in ("n1", "n2", "n3"):
+            cluster.crash(name)
+        for name in ("n1", "n2", "n3"):
+            cluster.readdress(name)
+            cluster.run("1s")
+        cluster.wait_for_leader()
+
+
 def restart_from_snapshots(machine):
     with Cluster.simulated(tier="agent", machine=machine) as cluster:
         cluster.wait_for_leader()
