@@ -6,8 +6,8 @@
 - `ClusterStateMachine` is a base class for stateful property tests.
 
 Both fixtures send requests and change the membership through `controller.py`, which runs scenario steps and checks
-the history in `partial_history.py`. They inherit their faults from `fault_methods.py`. `fault_arguments.py` and
-`durations.py` translate their arguments.
+the history in `partial_history.py`, with the help of `deletions.py`. They inherit their faults from
+`fault_methods.py`. `fault_arguments.py` and `durations.py` translate their arguments.
 
 A property test's cluster is in `tested_cluster.py`, and `examples.py` ties it to a Hypothesis example. The `evidence`
 modules report what a pass proved, and `unused_names.py` finds settings that have no effect.

@@ -25,6 +25,7 @@ from raftsim.scenario.steps.final_checks import RETRY_DELAY_S
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.scenario.steps.run_report import Report
 from raftsim.server.requests import OK, REFUSED, Outcome
+from raftsim.testing.deletions import Deletions, DeletionSource
 from raftsim.testing.partial_history import PartialHistory
 
 _FINAL_READ_S: Final = 1.0  # A test may end without a quorum, which shouldn't hold up the next test.
@@ -34,8 +35,9 @@ _ROLES: Final = {"leader": LEADER, "follower": numbered_follower("follower", 1)}
 class Controller:
     """Implements the fixtures' methods of the same names. The coroutines only suspend if `target` does."""
 
-    def __init__(self, target: Target, scenario: Scenario) -> None:
+    def __init__(self, target: Target, scenario: Scenario, deletions: DeletionSource) -> None:
         self._target = target
+        self._deletions = deletions
         self._context = RunContext(target, Report(scenario.name, scenario.file, 0), lambda _: None)
         self._context.product = scenario.cluster.product
         self._history = PartialHistory(target.now)
@@ -125,7 +127,10 @@ class Controller:
         for path in self._history.written_paths():
             if self._observe().leader() is None or (await self._read(path, _FINAL_READ_S)).kind != OK:
                 break
-        result = check.linearizable(self._history.without_newer_versions(), check.Map())
+        indexes = self._history.missing_variable_indexes()
+        server = self._most_suitable_server() if indexes else None
+        deletions = self._deletions(server, indexes) if server else Deletions()
+        result = check.linearizable(self._history.without_newer_versions(deletions), check.Map())
         if result.verdict == check.VIOLATED:
             raise ClusterError(f"the cluster lost a write or served a stale read: {result}")
 
@@ -139,17 +144,21 @@ class Controller:
             await self._context.spend(lambda _: False, RETRY_DELAY_S)
 
     async def _send(self, request: ClientRequest, within_s: float, call: Call[Any] | None = None) -> Outcome:
-        """Send a request once, preferably to a member that's neither paused nor isolated."""
+        """Send a request once."""
         if self._target.samples is not None and call is None:
             raise ClusterError("a custom state machine has no variables, so use call() or raftsim.client")
+        server = self._most_suitable_server()
+        if server is None:
+            return finish_attempt(self._context, request, Outcome(REFUSED, reason="no servers are running"))
+        return await AttemptRequest(request, named(server), within_s, call).send(self._context)
+
+    def _most_suitable_server(self) -> str | None:
+        """Return a running server, preferably a member that's neither paused nor isolated."""
         view = self._observe()
         groups = view.server_groups
-        running = [name for name in self._target.names if self._target.is_up(name)]
-        if not running:
-            return finish_attempt(self._context, request, Outcome(REFUSED, reason="no servers are running"))
 
         def suitability(name: str) -> tuple[bool, ...]:
             is_member = not groups.configurations.excludes(self._target.ids[name])
             return is_member, view.statuses[name] is not None, name not in groups.isolated, name == view.leader()
 
-        return await AttemptRequest(request, named(max(running, key=suitability)), within_s, call).send(self._context)
+        return max(filter(self._target.is_up, self._target.names), key=suitability, default=None)

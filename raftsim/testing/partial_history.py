@@ -14,6 +14,7 @@ from raftsim.check import Operation
 from raftsim.scenario.model.request_history import RequestHistory
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest
+from raftsim.testing.deletions import Deletions
 
 
 class PartialHistory(RequestHistory):
@@ -39,14 +40,32 @@ class PartialHistory(RequestHistory):
 
         return self._filter_reads(is_checked)
 
-    def without_newer_versions(self) -> list[Operation]:
+    def missing_variable_indexes(self) -> range:
+        """Return the indexes at which a deletion could explain that an acknowledged variable was later missing."""
+        first_writes: dict[str, int] = {}
+        reads = []
+        for operation in self.operations():
+            if operation.function == "get" and operation.output is None:
+                reads.append(operation)
+            elif operation.function != "get" and operation.returned is not None:
+                version = self._version(operation)
+                first_writes[operation.key] = min(first_writes.get(operation.key, version), version)
+        spans = [(first_writes[read.key], self._version(read)) for read in reads if read.key in first_writes]
+        spans = [(written, missing) for written, missing in spans if written < missing]
+        return range(min(span[0] for span in spans), max(span[1] for span in spans) + 1) if spans else range(0)
+
+    def without_newer_versions(self, deletions: Deletions) -> list[Operation]:
         """Return the operations, except for reads of a version that's newer than every write acknowledged by then.
 
-        This allows for any change by another client, because deletions and snapshot restores also raise the index.
+        This allows for any change by another client, because deletions and snapshot restores also raise the index. A
+        missing variable has the index of the last change to any, so that read is kept if nothing can have deleted it.
         """
 
         def is_checked(read: Operation, write: Operation) -> bool:
-            return _returned(write) < read.called and self._version(read) <= self._version(write)
+            if _returned(write) >= read.called:
+                return False
+            written, found = self._version(write), self._version(read)
+            return found <= written or (read.output is None and deletions.rule_out(read.key, range(written, found + 1)))
 
         return self._filter_reads(is_checked)
 

@@ -8,7 +8,10 @@ from datetime import timedelta
 
 import aiohttp
 import pytest
+import requests
 
+from raftsim.machine.variable_table import VariableTable
+from raftsim.server import change_events
 from raftsim.testing import ClusterError, simulate
 from raftsim.testing.virtual.virtual_target import VirtualTarget
 from raftsim.trace.server_names import Names
@@ -36,6 +39,67 @@ def test_lost_write_fails_the_test(monkeypatch, has_old_value, is_explicit, mess
 
     with pytest.raises(ClusterError, match=message):
         simulate(main)
+
+
+@pytest.fixture
+def state_machine_loses_a(monkeypatch):
+    """Make a write to the variable `b` erase the variable `a`, as a bug in the servers might."""
+    put = VariableTable.put
+
+    def put_and_lose(table, variable):
+        put(table, variable)
+        if variable.path == "b" and table.get(("default", "a")):
+            table.remove(("default", "a"))
+
+    monkeypatch.setattr(VariableTable, "put", put_and_lose)
+
+
+@pytest.mark.parametrize("is_recreated", [False, True])
+@pytest.mark.usefixtures("state_machine_loses_a")
+def test_lost_variable_is_not_mistaken_for_a_deleted_one(is_recreated):
+    async def main(cluster):
+        if is_recreated:
+            await cluster.write("a", "old")
+            await http("DELETE", f"{cluster.address}/v1/var/a")
+        await cluster.write("a", "new")
+        await cluster.write("c", "deleted")
+        await http("PUT", f"{cluster.address}/v1/var/b", json={"Items": {"value": "other"}})
+        await http("DELETE", f"{cluster.address}/v1/var/c")
+        await cluster.wait_for_leader(other_than=cluster.kill("leader"))
+
+    with pytest.raises(ClusterError, match="lost a write"):
+        simulate(main)
+
+
+def test_deletion_that_has_left_the_event_stream_is_no_loss(monkeypatch):
+    monkeypatch.setattr(change_events, "MAX_BATCHES", 2)
+
+    async def main(cluster):
+        await cluster.write("a", "deleted")
+        await http("DELETE", f"{cluster.address}/v1/var/a")
+        for value in "xyz":
+            await cluster.write("b", value)
+
+    simulate(main)
+
+
+@pytest.mark.live
+@pytest.mark.raftsim(nodes=1, in_process=True)
+@pytest.mark.parametrize("change", ["delete", "restore", "lose"])
+@pytest.mark.usefixtures("state_machine_loses_a")
+def test_live_fixture_tells_a_lost_variable_from_a_deleted_one(raftsim_cluster, change):
+    url = f"{raftsim_cluster.address}/v1"
+    empty = requests.get(f"{url}/operator/snapshot", timeout=30).content
+    assert raftsim_cluster.write("a", "new").ok
+    if change == "delete":
+        requests.delete(f"{url}/var/a", timeout=30).raise_for_status()
+    elif change == "restore":
+        requests.put(f"{url}/operator/snapshot", data=empty, timeout=30).raise_for_status()
+    assert raftsim_cluster.write("b", "other").ok
+    if change == "lose":
+        with pytest.raises(ClusterError, match="lost a write"):
+            raftsim_cluster._finish()
+        raftsim_cluster._controller._history.end_guarantees()  # The fixture is about to repeat the check.
 
 
 def test_verify_detects_a_lost_overwrite_of_the_programs_value(monkeypatch):

@@ -17,10 +17,12 @@ from raftsim.raft.errors import ProtocolViolation
 from raftsim.scenario.simulated.agent_telemetry import AgentTelemetry
 from raftsim.scenario.simulated.sim_agent import NO_PEERS, Serving, SimAgent
 from raftsim.server.change_events import Events
+from raftsim.server.node_view import NodeView
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
+from raftsim.testing.deletions import Deletions, buffered_deletions
 from raftsim.trace.events import CRASH, FAULT, START, Event
 from raftsim.virtual.event_loop import VirtualLoop
 
@@ -71,6 +73,13 @@ class ServerPorts:
         self.servers_by_ip[self._ips[name]] = name
         telemetry = self._telemetry[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
         return telemetry.events
+
+    def deletions(self, name: str, indexes: range) -> Deletions:
+        """Return the deletions that this server's event stream would report."""
+        node = self._world.hosts[name].node
+        if node is None:
+            return Deletions()
+        return buffered_deletions(self._telemetry[name].events, NodeView(node).opaque_index, indexes)
 
     def observe(self, event: Event) -> None:
         self._now_s = event.time

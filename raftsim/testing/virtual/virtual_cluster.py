@@ -28,6 +28,7 @@ from raftsim.server.faults.delays import Uniform
 from raftsim.server.requests import Outcome
 from raftsim.sim.world import World
 from raftsim.testing.controller import Controller
+from raftsim.testing.deletions import DeletionSource
 from raftsim.testing.fault_methods import FaultMethods, noted
 from raftsim.testing.virtual.server_ports import HTTP_PORT
 from raftsim.testing.virtual.virtual_target import SCENARIO, VirtualTarget
@@ -54,12 +55,12 @@ class VirtualCluster(FaultMethods):
     _other_hosts = (CLIENT,)
     _may_kill_twice = True
 
-    def __init__(self, world: World, schedule: Schedule) -> None:
+    def __init__(self, world: World, schedule: Schedule, deletions: DeletionSource) -> None:
         super().__init__(SCENARIO.cluster.settings.election_timeout_min_s, Random(f"{world.seed}/fixture faults"))
         self._world = world
         self._schedule = schedule
         self._target = VirtualTarget(world)
-        self._controller = Controller(self._target, SCENARIO)
+        self._controller = Controller(self._target, SCENARIO, deletions)
 
     @property
     def names(self) -> list[str]:
