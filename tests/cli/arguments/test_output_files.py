@@ -106,8 +106,8 @@ def test_saved_json_output_is_not_mistaken_for_report_data(capsys: pytest.Captur
         ("plan leader-crash -do='stop n2' -out=plan.json -report=plan.html", "plan.json"),
         ("explain n1.log -report=same -scenario=same", "same"),
         ("test -exec='python unfinished.py' -trace=unfinished.py", "unfinished.py"),
-        ("test -lab=. -junit=out/raft.go", "raft.go"),
-        ("shrink failing.json -seed=1 -o=missing/small.yaml", "missing"),
+        ("test -lab=. -junit=out/raft.go", "raft.go because it's an input"),
+        ("shrink failing.json -seed=1 -o=missing/small.yaml", "the directory missing"),
         ("experiment figure16 -trials=1 -svg=missing/plot.svg", "missing"),
     ],
 )
