@@ -24,10 +24,15 @@ class LeaderForwarding:
         self._detector = detector
         self._sent: dict[int, list[Job]] = {}  # by relay ID
         self.readers: list[Job] = []  # jobs that need a read index
+        self.handover_term = -1  # the last term whose leader is known to have chosen its successor
 
     def send(self, job: Job) -> bool:
         """Forward the job's request. Return False if no leader is currently reachable."""
-        return self._raft.term != job.refused_term and self._send(job.request, [job])
+        return self._raft.term != job.refused_term and self._send(job.request, [job], self._raft.leader)
+
+    def send_to_successor(self, job: Job, successor: str) -> bool:
+        """Forward a request that this server held while it was removing itself. Return False if it wasn't sent."""
+        return self._send(job.request, [job], successor)
 
     def queue_read(self, job: Job) -> None:
         """Queue the job for the read index request at the end of this turn."""
@@ -38,19 +43,19 @@ class LeaderForwarding:
         readers = [job for job in self.readers if job.number in self._jobs.open]
         ready = [job for job in readers if job.refused_term != self._raft.term]
         self.readers = []
-        if ready and self._send(ReadIndex(), ready):
+        if ready and self._send(ReadIndex(), ready, self._raft.leader):
             return [job for job in readers if job.refused_term == self._raft.term]
         return readers
 
-    def _send(self, request: Request, jobs: list[Job]) -> bool:
+    def _send(self, request: Request, jobs: list[Job], leader: str | None) -> bool:
         raft = self._raft
         number = self._jobs.next_number()
         stage = ASKED if isinstance(request, (ReadIndex, ReadMembership, ReadStatus)) else RELAYED
-        if raft.leader is None or not self._network.send(Relay(raft.id, raft.leader, number, request)):
+        if leader is None or not self._network.send(Relay(raft.id, leader, number, request)):
             return False
         for job in jobs:
             job.stage = stage
-            job.leader = raft.leader
+            job.leader = leader
             job.term = raft.term
             job.relay_id = number
             job.deposed = False
@@ -69,14 +74,14 @@ class LeaderForwarding:
 
         A deposed leader that is still running replies as soon as it learns of the new term. If it has been silent for
         an election timeout, it's either paused or disconnected, so the job ends once the next leader is known. The
-        exception is silence caused by an injected fault, because the fault eventually clears and the reply then
-        arrives.
+        exceptions are an injected fault, which eventually clears, and a leader that handed over. That leader only
+        replies once its successor has committed the change.
         """
         if job.deposed:
             return  # the old leader may be silent by now simply because followers rarely talk to each other
         job.deposed = self._raft.leader is not None
         now = self._jobs.clock.now()
-        if self._raft.leader is None or self._network.silences(job.leader):
+        if self._raft.leader is None or job.term == self.handover_term or self._network.silences(job.leader):
             deadline = now + self._jobs.settings.leader_wait_s
         else:
             deadline = self._detector.last_heard(job.leader) + self._raft.settings.election_timeout_min_s

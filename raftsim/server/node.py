@@ -17,7 +17,7 @@ from raftsim.machine.base import Listener, Machine, snapshot_spacing
 from raftsim.machine.boundary import OnError
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
-from raftsim.raft.messages import Append, AppendReply, InstallReply, Message, VoteReply
+from raftsim.raft.messages import Append, AppendReply, InstallReply, Message, TimeoutNow, Vote, VoteReply
 from raftsim.raft.output import (
     ChunkRequest,
     Committed,
@@ -165,6 +165,10 @@ class Node:
             self.clock.schedule_turn()  # a rejected vote may move the next election earlier
         elif self.catch_up.target is None and type(message) is Append:
             self.catch_up.on_append(message, now)
+        elif type(message) is TimeoutNow:
+            self.router.handed_over(message.term)
+        elif type(message) is Vote and message.force:
+            self.router.handed_over(message.term - 1)
         self._turn_if_due()
 
     def _receive_for_server(self, message: Relay | RelayReply | MemberInfo | Ping) -> None:
@@ -358,7 +362,7 @@ class Node:
             if interrupted:
                 if self.raft.role == LEADER:
                     self.catch_up.leader_found(self.raft.commit)
-                self.router.role_changed()
+                self.router.role_changed(next((sent.dst for sent in output.send if type(sent) is TimeoutNow), None))
             self.links.update()
         return interrupted
 

@@ -15,7 +15,7 @@ from raftsim.raft.log import COMMAND, CONFIG_SIZE, NOOP, Entry
 from raftsim.raft.messages import Append
 from raftsim.server.change_events import ANY, BATCHES_PER_READ, MAX_BATCHES, EventFilter, Events, Gap, Subscriber
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.requests import OK, UNKNOWN, Command
+from raftsim.server.requests import OK, Command
 from raftsim.sim.world import World
 from tests.server import harness
 
@@ -228,14 +228,14 @@ def test_bulk_replay_returns_results_to_waiting_clients() -> None:
 
 @pytest.mark.usefixtures("events")
 @pytest.mark.parametrize("far_behind", [8, 100])
-def test_deposed_leader_completes_requests_for_applied_entries(far_behind: int) -> None:
+def test_deposed_leader_completes_requests_for_committed_entries(far_behind: int) -> None:
     station = harness.leader_of_three(apply_batch_entries=4)
     station.node.far_behind = far_behind
     outcomes = station.ask(*(Command(put(number)) for number in range(30)))
     station.sync()
     term = station.node.raft.term
     station.receive(Append(term + 1, "b", "a", 32, term, [Entry(term + 1, NOOP, b"")], 33, 1))
-    assert [outcome.kind for outcome in outcomes] == [OK] * 4 + [UNKNOWN] * 26
+    assert [outcome.kind for outcome in outcomes] == [OK] * 30
 
 
 # A cluster: the same events on every server, however its machine got its state, or a reported gap.

@@ -391,21 +391,30 @@ def test_joint_change_succeeds_after_leaving_joint_consensus() -> None:
     assert raft.config.voters == ("a", "b", "d")
 
 
-@pytest.mark.parametrize("half", [False, True])
-def test_joint_change_is_unknown_when_leadership_is_lost(half: bool) -> None:
+def test_uncommitted_joint_change_is_unknown_when_leadership_is_lost() -> None:
     station = leader_with_non_voter()
     outcomes = begin_change(station, REPLACE)
     station.sync()
-    if half:
-        for by in "bd":
-            acknowledge(station, by=by)
-        assert station.node.raft.config_index == 5
     depose(station)
     assert outcomes == [Outcome(UNKNOWN, reason=LEADERSHIP_LOST)]
-    raft = station.node.raft
-    entries = [station.node.raft.log.slice(4, 5)[0]] if half else []
-    station.receive(Append(raft.term, "b", "a", 4, 1, entries, 5, 1))
+    station.receive(Append(station.node.raft.term, "b", "a", 4, 1, [], 5, 1))
     assert len(outcomes) == 1
+
+
+@pytest.mark.parametrize("has_next_leader", [False, True])
+def test_committed_joint_change_waits_for_the_next_leader_to_finish_it(has_next_leader: bool) -> None:
+    station = leader_with_non_voter()
+    outcomes = begin_change(station, REPLACE)
+    station.sync()
+    for by in "bd":
+        acknowledge(station, by=by)
+    depose(station)
+    assert outcomes == []
+    raft = station.node.raft
+    if has_next_leader:
+        station.receive(Append(raft.term, "b", "a", 4, 1, [Entry(raft.term, CONFIG, raft.config)], 5, 1))
+    station.wait(station.node_settings.leader_wait_s)
+    assert [outcome.kind for outcome in outcomes] == [OK if has_next_leader else UNKNOWN]
 
 
 def test_joint_change_completes_after_failed_transfer() -> None:

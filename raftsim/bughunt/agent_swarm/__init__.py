@@ -9,6 +9,7 @@
 - `procedures.py`: the operator's procedures, and ordinary mistakes in them
 - `drills.py`: what a healthy cluster must get through without losing its quorum
 - `degraded.py`: the drill that operates a cluster during a lasting fault
+- `leader_changes.py`: the drill that changes the leader under load
 - `availability.py`: what a connected majority must do before the repair
 - `excuses.py`: the documented limits that a run meets, some of which switch a check off
 - `cluster_operator.py`: the operator's requests, which bring the membership in line with the deployment

@@ -14,6 +14,7 @@ from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, PROMPT_S, Operat
 from raftsim.bughunt.agent_swarm.degraded import LASTING_FAULTS, degraded
 from raftsim.bughunt.agent_swarm.deployment import ONE
 from raftsim.bughunt.agent_swarm.idle_clients import lose_power_with_connections
+from raftsim.bughunt.agent_swarm.leader_changes import WAYS, replace_leader
 from raftsim.bughunt.agent_swarm.procedures import (
     PROCEDURES,
     advertise_wrong_address,
@@ -106,6 +107,7 @@ async def blackout(operator: Operator) -> None:
 
 DRILLS.add()(bootstrap)
 DRILLS.add()(advertise_wrong_address)
+DRILLS.add(how=WAYS)(replace_leader)
 DRILLS.add(
     fault=tuple(LASTING_FAULTS),
     size=(100, 60_000),

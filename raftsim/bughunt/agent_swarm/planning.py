@@ -56,7 +56,8 @@ _INTERRUPTION_AIM: Final[Choices] = {
     "for_s": (0.01, 0.4, 1.0, 2.0, 2.0),
 }
 _RANDOM_MILESTONES: Final = 3  # besides the theme's
-_DRILL_WEIGHTS: Final = {"degraded": 14, "outage": 8, "remove": 5}  # The other drills have a weight of 1.
+# The other drills have a weight of 1.
+_DRILL_WEIGHTS: Final = {"degraded": 14, "outage": 8, "remove": 5, "replace_leader": 6}
 
 _Drawn = tuple[float, str, dict[str, Any]]
 

@@ -17,6 +17,7 @@ from raftsim.bughunt.swarm.change_faults import ChangeFaults
 from raftsim.bughunt.swarm.coverage import KILLED_PERMANENTLY, SLOW_CATCH_UP, SLOW_FAILOVER
 from raftsim.bughunt.swarm.divergent_logs import diverge_logs
 from raftsim.bughunt.swarm.final_repair import require
+from raftsim.bughunt.swarm.leader_changes import replace_leader
 from raftsim.bughunt.swarm.slow_catch_up import catch_up_on_slow_link
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.bughunt.swarm.stale_data import restart_with_stale_data
@@ -124,6 +125,10 @@ class ClosingPhases:
     @AFTER_FULL_RECOVERY.add()
     def diverge_logs(self, rng: Random) -> None:
         diverge_logs(self._world, rng, self._losses.dead)
+
+    @AFTER_FULL_RECOVERY.add()
+    def replace_leader(self, rng: Random) -> None:
+        replace_leader(self._world, rng, self._losses.dead)
 
     @AFTER_FULL_RECOVERY.add()
     def reject_appends(self, rng: Random) -> None:

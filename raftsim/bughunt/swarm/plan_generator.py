@@ -34,6 +34,7 @@ def generate(seed: int, storm_s: float) -> RunPlan:
     generator.add_closing_steps(storm_s)
     generator.add_regrowth(storm_s)
     generator.add_aimed_steps(storm_s)
+    generator.add_leader_change(storm_s)
     steps = sorted(generator.steps, key=lambda step: step.at_s)
     return RunPlan(PROTOCOL, seed, storm_s, generator.setup.changes(), tuple(steps))
 
@@ -104,6 +105,11 @@ class _Generator:
         for at_s, action, arguments in draw_aimed_steps(self._seed, self._mix, self.setup, self._rounds.names, storm_s):
             self._now = at_s
             self._add(action, **arguments)
+
+    def add_leader_change(self, storm_s: float) -> None:
+        self._now = storm_s
+        if all(step.action != "stay_broken" for step in self.steps):
+            self._add("replace_leader")
 
     def _chance(self, probability: float) -> bool:
         return self._rng.random() < probability

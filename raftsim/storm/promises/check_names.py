@@ -25,3 +25,5 @@ MEMBERSHIP: Final = "linearizable membership"
 # No request keeps waiting on a deposed leader, for a leader that's connected, or for an entry that's applied. A leader
 # only reports a full log if it has one.
 PROMPT_RESPONSES: Final = "prompt responses"
+# Without a fault, a transfer of leadership, or the leader's demotion or removal, leaves no request unknown.
+SMOOTH_HANDOVER: Final = "smooth handover"
