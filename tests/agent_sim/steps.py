@@ -1,10 +1,12 @@
 """What the tests do to simulated agents, through the real client and the HTTP API."""
 
 import asyncio
+import json
 from contextlib import suppress
 from itertools import count, permutations
 from random import Random
 
+from raftsim.agent_sim.disk import SERVER_DIR
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.client.errors import Refused, Unknown
 from raftsim.faults.kinds import clocks, disks, links, processes
@@ -36,6 +38,14 @@ def request(world, name, path, method="GET", data=None, token=""):
     return world.call(program)
 
 
+def exchange(world, name, path, method="GET", body=None):
+    async def program(context):
+        async with context.http() as http, http.request(method, world.url(name) + path, data=body) as response:
+            return response.status, await response.text()
+
+    return world.call(program)
+
+
 def get(world, name, path="key"):
     return request(world, name, f"/v1/var/{path}")["Items"]["value"]
 
@@ -62,6 +72,20 @@ def wait_for(world, condition, within_s):
 
 def wait_for_output(world, name, text):
     wait_for(world, lambda: text in world.output(name), 60)
+
+
+def write_peers_json(world, name, members):
+    content = json.dumps(list(map(world.rpc_address, members))).encode()
+    world.disk(name).files.write(SERVER_DIR / "raft" / "peers.json", content)
+
+
+def recover(world, *survivors):
+    for name in filter(world.is_up, world.names):
+        world.power_off(name)
+    world.faults.repair(links.Cut)
+    for name in survivors:
+        write_peers_json(world, name, survivors)
+        world.restart(name)
 
 
 def keep_writing(world, interval_s):

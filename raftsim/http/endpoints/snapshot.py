@@ -7,7 +7,7 @@ response header. An upload is fully received and verified before any of it is se
 from __future__ import annotations
 
 import base64
-from collections.abc import AsyncGenerator, Callable, Generator
+from collections.abc import AsyncGenerator, Callable, Generator, Iterator
 from typing import Any, BinaryIO, Final
 
 from raftsim.http.background_work import BackgroundWork
@@ -23,20 +23,27 @@ from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.machine.replicated_config import ConfigKind
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.user_errors import MachineError
+from raftsim.server import requests
+from raftsim.server.fresh_indexes import MAX_CHOSEN_INDEX
 from raftsim.server.operator_restore import INVALID_STATE, MAX_BYTES, Step, restore_steps
 from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState
 from raftsim.server.storage import snapshot_archive
+from raftsim.server.storage.archive_access import has_tokens, with_access_of
 from raftsim.server.storage.archive_content import check_state
 from raftsim.server.storage.archive_meta import CANNOT_RESTORE, ArchiveError
+from raftsim.server.storage.archive_redaction import kind_of_values
 from raftsim.server.storage.snapshot_archive import archived_state, check_archive
 
 PATH: Final = "/v1/operator/snapshot"
 UPLOADS: Final = ("PUT", "POST")
 MAX_UPLOAD_BYTES: Final = MAX_BYTES + (4 << 20)  # enough for an incompressible state plus the rest of the archive
-# Half of the largest integer that every JSON parser represents exactly, which leaves room for later indexes.
-MAX_MIN_INDEX: Final = 1 << 52
+MAX_MIN_INDEX: Final = MAX_CHOSEN_INDEX
 _SNIFFED: Final = "application/x-gzip"
 _FAILED: Final = "failed to restore from snapshot: "
+_REDACTED: Final = (
+    "the snapshot is redacted, so it would replace this cluster's variables with placeholders. Nothing was changed. "
+    "Restore the original snapshot, or use an empty cluster"
+)
 
 
 def snapshot(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
@@ -117,10 +124,9 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
     try:
         meta, size = await work.in_slices(check_archive(file, MAX_BYTES))
         meta.check(size)
-        # Any other state machine can only validate a state by restoring it.
-        if info.node.has_standard_machine or info.node.check_class_snapshot is not None:
-            await _check_state(work, file, info)
-        state = archived_state(file)
+        state = await _state_to_restore(work, file, info)
+        if isinstance(state, Outcome):
+            return failure_response(state)
         same_history = bool(meta.history_id) and meta.history_id == info.history_id
         steps = restore_steps(
             state, saved_index=meta.index, min_index=min_index, same_history=same_history, peer_protocol=peer_protocol
@@ -136,12 +142,39 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
     return failure_response(outcome)
 
 
-async def _check_state(work: BackgroundWork, file: BinaryIO, info: ServerInfo) -> None:
-    """Raise ArchiveError if the state is invalid, so that it never reaches the log."""
+async def _state_to_restore(work: BackgroundWork, file: BinaryIO, info: ServerInfo) -> Iterator[bytes] | Outcome:
+    """Return the state for the log, or the outcome of a failed read.
+
+    Raises ArchiveError if the state is invalid, or would replace real values with redacted ones.
+    """
+    node = info.node
     try:
-        await work.in_slices(check_state(archived_state(file), info.node.check_class_snapshot))
+        # Any other state machine can only validate a state by restoring it.
+        if node.has_standard_machine or node.check_class_snapshot is not None:
+            await work.in_slices(check_state(archived_state(file), node.check_class_snapshot))
+        if node.has_standard_machine and await work.in_slices(kind_of_values(archived_state(file))) == "redacted":
+            current = await work.request(ReadState())
+            if current.kind != OK:
+                return current
+            if await work.in_slices(kind_of_values(ReadState.value_of(current).parts)) == "real":
+                raise ArchiveError(f"{CANNOT_RESTORE}{_REDACTED}")
+        if await work.in_slices(has_tokens(archived_state(file))):
+            return archived_state(file)
+        return await _with_current_access(work, archived_state(file))
     except ValueError as error:
         raise ArchiveError(f"{CANNOT_RESTORE}{INVALID_STATE}{error}") from None
+
+
+async def _with_current_access(work: BackgroundWork, archived: Iterator[bytes]) -> Iterator[bytes] | Outcome:
+    bootstrap = await work.request(requests.Query(("acl-bootstrap",)))
+    if bootstrap.kind != OK:
+        return bootstrap
+    if not bootstrap.value["index"]:
+        return archived
+    current = await work.request(ReadState())
+    if current.kind != OK:
+        return current
+    return await work.in_slices(with_access_of(ReadState.value_of(current).parts, archived))
 
 
 def _min_index(query: Query) -> int:

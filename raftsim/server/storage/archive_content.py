@@ -33,7 +33,7 @@ def check_state(state: Iterable[bytes], check_class: SnapshotCheck | None = None
 
     With `check_class`, the state must hold a plain class instead of variables.
     """
-    _, rest = yield from _split_in_slices(state)
+    _, rest = yield from split_in_slices(state)
     yield from scan_state(rest, lambda _: None) if check_class is None else check_class(rest)
 
 
@@ -100,10 +100,10 @@ def split_state(state: Iterable[bytes]) -> tuple[OuterState, Iterable[bytes]]:
 
     Raises ValueError if the state isn't in raftsim's format.
     """
-    return run_to_completion(_split_in_slices(state))
+    return run_to_completion(split_in_slices(state))
 
 
-def _split_in_slices(state: Iterable[bytes]) -> Slices[tuple[OuterState, Iterable[bytes]]]:
+def split_in_slices(state: Iterable[bytes]) -> Slices[tuple[OuterState, Iterable[bytes]]]:
     access, rest = yield from unpack_access(state)
     autopilot, rest = AUTOPILOT.split_snapshot(rest)
     scheduler, rest = SCHEDULER.split_snapshot(rest)

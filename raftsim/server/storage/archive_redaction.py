@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
-from typing import Final
+from typing import Final, Literal
 
 from raftsim.machine.acl_records import pack_table as pack_access
 from raftsim.machine.autopilot_config import AUTOPILOT
-from raftsim.machine.base import run_to_completion
+from raftsim.machine.base import Slices, run_to_completion
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.session_table import pack_table
-from raftsim.machine.variable_records import Variable, pack_state, unpack_state
-from raftsim.server.storage.archive_content import split_state
+from raftsim.machine.variable_records import Variable, pack_state, scan_state, unpack_state
+from raftsim.server.storage.archive_content import split_in_slices, split_state
 
 REDACTED: Final = "[REDACTED]"
 
@@ -34,6 +34,20 @@ def redacted(state: Iterable[bytes], new_secret: Callable[[], str]) -> Iterator[
         pack_table([]),
         pack_state(index, len(variables), (_redacted(variable, new_secret) for variable in variables)),
     )
+
+
+def kind_of_values(state: Iterable[bytes]) -> Slices[Literal["none", "redacted", "real"]]:
+    """Return whether the variables have no values, only redacted ones, or any others. Raises ValueError.
+
+    The values are the evidence, because an archive's metadata doesn't show a redaction.
+    """
+    _, rest = yield from split_in_slices(state)
+    seen: set[bool] = set()  # whether a value was redacted
+    for _ in scan_state(rest, lambda variable: seen.update(value == REDACTED for value in variable.items.values())):
+        if False in seen:
+            break
+        yield
+    return "real" if False in seen else "redacted" if seen else "none"
 
 
 def _redacted(variable: Variable, new_secret: Callable[[], str]) -> Variable:

@@ -34,6 +34,7 @@ from raftsim.server.requests import (
     STOPPED,
     Command,
     Outcome,
+    Query,
     ReadMembership,
     ReadState,
     Request,
@@ -74,6 +75,14 @@ async def no_leaks() -> AsyncIterator[None]:
     yield
     assert asyncio.all_tasks() == {asyncio.current_task()}
     assert Counter(open_files()) <= before  # An earlier test's file may close at any time.
+
+
+@pytest.fixture(autouse=True)
+def without_acl_bootstrap(agent: FakeAgent) -> None:
+    request = agent.client_request
+    agent.client_request = lambda asked, done: (
+        done(ok({"index": 0})) if asked == Query(("acl-bootstrap",)) else request(asked, done)
+    )
 
 
 def restored_state(agent: FakeAgent) -> bytes:
