@@ -123,6 +123,7 @@ KEYS: Final[dict[str, Key]] = {
     "raftsim.cluster_id": Key(checks.word),
     "raftsim.servers": Key(checks.servers),
     "raftsim.join": Key(checks.boolean, default=False),
+    "raftsim.bootstrap_wait": Key(checks.duration),
     "raftsim.peer_protocol": Key(checks.integer(OLDEST_PROTOCOL, PEER_PROTOCOL), default=PEER_PROTOCOL),
     "raftsim.encrypt_verify": Key(checks.boolean, default=True),
     "raftsim.election_timeout_min": Key(checks.duration, default="500ms"),

@@ -24,6 +24,7 @@ class BootstrapSettings:
     """The settings that determine how a server finds its cluster.
 
     `plan` is the initial configuration, if the settings list all initial servers. `join` is `raftsim.join`.
+    `wait_s` is `raftsim.bootstrap_wait`.
     """
 
     address: str
@@ -32,6 +33,7 @@ class BootstrapSettings:
     retry_join: tuple[str, ...] = ()
     join: bool = False
     cluster_id: str = ""
+    wait_s: float = 0.0
 
     def recorded(self) -> Mapping[str, Any]:
         """Return the settings that are stored with a decision, in JSON-compatible form."""
@@ -58,7 +60,7 @@ class StoredState:
 class Action(Enum):
     RECOVER = "recover"  # apply peers.json, which starts a new history
     RESUME = "resume"  # continue in the stored history
-    BOOTSTRAP = "bootstrap"  # start a new history alone, because there's no other server to query
+    BOOTSTRAP = "bootstrap"  # start a new history alone, because there's no other server to query or to wait for
     SEARCH = "search"  # look for a running cluster, and otherwise take part in a bootstrap
     JOIN = "join"  # wait for a running cluster
 
@@ -91,11 +93,11 @@ def decide_startup(settings: BootstrapSettings, stored: StoredState) -> Startup:
     contacts = tuple(sorted({*settings.retry_join, *earlier_addresses} - {settings.address}))
     if settings.plan is None or len(settings.plan.servers) > 1:
         return Startup(Action.SEARCH, contacts)
-    # A sole initial server doesn't wait for any other server, so only the cluster file shows that it has a cluster.
+    # A sole initial server needs no other server, so only the cluster file or a member's dial can stop its bootstrap.
     has_joined_before = stored.cluster_file is not None and not stored.cluster_file.first
     if has_joined_before:
         return Startup(Action.JOIN, contacts)
-    return Startup(Action.SEARCH if contacts else Action.BOOTSTRAP, contacts)
+    return Startup(Action.SEARCH if contacts or settings.wait_s else Action.BOOTSTRAP, contacts)
 
 
 def _continues_bootstrap(settings: BootstrapSettings, stored: StoredState) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import secrets
 from collections.abc import Callable, Collection, Iterator, Mapping
@@ -95,10 +96,15 @@ class WaitingServer(Contacts):
             cluster_id="",
             history_id="",  # it has no history yet, and never registers a session
         )
-        self._discovery = _discovery_for(info, settings, startup, regions, incarnation)
+        is_sole = startup.action is Action.SEARCH and settings.plan is not None and len(settings.plan.servers) == 1
+        self.listen_s = settings.wait_s if is_sole else 0.0
+        self._discovery = _discovery_for(info, settings, startup, regions, incarnation, is_listening=self.listen_s > 0)
         self.node = NodeView(self._node, self._discovery)
         self._has_plan = settings.plan is not None
-        self._waits_to_be_added = self._has_plan or startup.action is Action.JOIN
+        # In Raft protocol 3, a wiped server has a new ID unless `raftsim.servers` specifies it, so it has to ask.
+        self._waits_to_be_added = (
+            self._has_plan and (bool(config.servers) or not is_sole)
+        ) or startup.action is Action.JOIN
         self._max_tries = _max_discovery_tries(config, info, settings.plan)
         # With a plan, `log_progress` reports every change, so the periodic reports would only repeat it.
         self._on_progress: Callable[[str], None] = _logger.debug if self._has_plan else _logger.info
@@ -118,6 +124,13 @@ class WaitingServer(Contacts):
         self._node.start()
         if self._has_plan:
             self.run(log_progress(lambda: self._discovery.waits_for))
+        if self.listen_s:
+            self.run(self._listen())
+
+    async def _listen(self) -> None:
+        await asyncio.sleep(self.listen_s)
+        assert isinstance(self._discovery, PlannedDiscovery)
+        self._port.update(self._discovery.listened)
 
     async def stop(self) -> None:
         await self.cancel()
@@ -126,7 +139,7 @@ class WaitingServer(Contacts):
         self._node.stop()
 
     def hand_over(self, submit: Callable[[Request, Callable[[Outcome], None]], None]) -> None:
-        """Forward the requests that are waiting for a leader to `submit`, the new member's `client_request` method."""
+        """Forward the pending requests to `submit`, the new member's `client_request` method."""
         for job in self._node.router.jobs.withdraw():
             submit(job.request, job.done)
 
@@ -150,7 +163,7 @@ class WaitingServer(Contacts):
             raise ConfigError(
                 f"the servers in retry_join belong to cluster {decision.cluster_id!r}, not {config.cluster_id!r}"
             )
-        if decision.first is not None and len(decision.first.servers) == 1:
+        if decision.first is not None and len(decision.first.servers) == 1 and self._contacts:
             _logger.warning(
                 "found no cluster at %s, so this server is bootstrapping a new one. If it has lost the data of an "
                 "existing cluster, stop it, move its data directory aside, and restart it once that cluster is up",
@@ -185,7 +198,13 @@ class WaitingServer(Contacts):
 
 
 def _discovery_for(
-    info: PeerInfo, settings: BootstrapSettings, startup: Startup, regions: Regions, incarnation: int
+    info: PeerInfo,
+    settings: BootstrapSettings,
+    startup: Startup,
+    regions: Regions,
+    incarnation: int,
+    *,
+    is_listening: bool,
 ) -> Discovery:
     regional = (regions.mine,)
     process = secrets.token_hex(8)
@@ -194,7 +213,14 @@ def _discovery_for(
         return Discovery(info, 0, (), regional, process, contacts=contacts, configured_id=cluster_id, only_joins=True)
     if settings.plan is not None:
         return PlannedDiscovery(
-            info, settings.plan, regional, process, contacts=contacts, configured_id=cluster_id, incarnation=incarnation
+            info,
+            settings.plan,
+            regional,
+            process,
+            contacts=contacts,
+            configured_id=cluster_id,
+            incarnation=incarnation,
+            is_listening=is_listening,
         )
     listed = settings.retry_join
     further = set(contacts) - set(listed)

@@ -105,6 +105,7 @@ class AgentHost(Host):
         self.disk_traps: list[Callable[[str, int], None]] = []  # called with the path and size of each file operation
         self._disk_model = disk_model
         self._mount(None)
+        self._first_disk = self.disk
         self._durable: DurableState | None = None
         self._workers: list[DiskWorker[Any]] = []
         self._is_stopping = False
@@ -242,6 +243,8 @@ class AgentHost(Host):
 
     def _load_config(self) -> AgentConfig:
         config = with_open_file_limit(load([CONFIG_FILE], {}, dev=False, files=self.config_files), MAX_OPEN_FILES)
+        if self.disk is self._first_disk:  # As in a new local cluster, no member can be waiting for this server's data.
+            config = replace(config, bootstrap_wait_s=0.0)
         if self.overrides is None:
             return config
         return replace(config, settings=self.overrides.settings, node_settings=self.overrides.node_settings)

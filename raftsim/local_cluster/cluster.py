@@ -134,6 +134,7 @@ class LocalCluster:
             write_secret(directory / GOSSIP_KEY, new_gossip_key())
             for node in cluster.nodes.values():
                 cluster._write_config(node)
+                node.starts_new_cluster = spec.nodes == 1
                 node.faults_path.unlink(missing_ok=True)  # may be left over from an earlier cluster in this directory
             if tied:
                 (directory / "owner").write_text(f"{ProcessId.of(os.getpid())}\n")
@@ -489,6 +490,7 @@ class LocalCluster:
             deadline = time.monotonic() + READY_TIMEOUT_S + _EXTRA_TIMEOUT_PER_NODE_S * (len(nodes) - 1)
             for node in launched:
                 self._await_ready(node, deadline)
+                node.starts_new_cluster = False
         except BaseException as error:
             for node in launched:
                 node.abandon()

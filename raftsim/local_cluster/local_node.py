@@ -69,6 +69,7 @@ class ClusterNode:
     def __init__(self, plan: NodePlan, directory: Path, *, tied: bool) -> None:
         self.plan = plan
         self.directory = directory
+        self.starts_new_cluster = False  # if so, no member can be dialing it, and its next launch needn't wait for one
         self._tied = tied
         self._child: subprocess.Popen[bytes] | None = None
         self._ready = -1
@@ -201,6 +202,8 @@ class ClusterNode:
         if log_path.exists() and log_path.stat().st_size > _MAX_LOG_BYTES:
             log_path.replace(log_path.with_suffix(".log.1"))
         arguments = ["agent", f"-config={self.directory / CONFIG}"]
+        if self.starts_new_cluster:
+            arguments.append("-bootstrap-wait=0s")
         if self._tied:
             arguments.append("-die-with-parent")
         ready, child_fd = os.pipe()

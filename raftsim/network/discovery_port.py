@@ -143,7 +143,7 @@ class DiscoveryPort:
         resolved = await asyncio.gather(*map(self._resolve, to_try))
         addresses = sorted(set(discovery.others).union(*resolved))
         problems = await asyncio.gather(*map(self._try_query, addresses))
-        self._update(discovery.searched)
+        self.update(discovery.searched)
         if retry_due:
             self._tries += 1
             self._next_try = loop.time() + self._retry_interval_s
@@ -186,7 +186,7 @@ class DiscoveryPort:
             response = await request_discovery(address, request, self._tls, self._key, self._dialer)
         is_uninvited = response.is_stranger or (indirect and not response.view.cluster_id)
         if is_uninvited and not self._discovery.is_invited_by(response.view):
-            self._update(partial(self._discovery.not_invited, response.view, address))
+            self.update(partial(self._discovery.not_invited, response.view, address))
         else:
             self._record_view(response.view, address, indirect=indirect)
         return self._discovery.ineligible_reason_for(response.view.info.name)
@@ -205,16 +205,16 @@ class DiscoveryPort:
             return f"{address}: {error}"
         except OSError as error:
             _logger.debug("can't query %s: %s", address, str(error) or type(error).__name__)
-            self._update(partial(self._discovery.unreachable, address))
+            self.update(partial(self._discovery.unreachable, address))
         self._discovery.rejections.pop(address, None)
         return ""
 
     def _record_view(self, view: DiscoveryView, queried_address: str, *, indirect: bool) -> None:
         if self._regions is not None:
             self._regions.merge(view.regional, time.monotonic())
-        self._update(partial(self._discovery.receive_view, view, queried_address, indirect=indirect))
+        self.update(partial(self._discovery.receive_view, view, queried_address, indirect=indirect))
 
-    def _update(self, change: Callable[[], None]) -> None:
+    def update(self, change: Callable[[], None]) -> None:
         """Apply a change to the discovery state, and start the next round early if the other servers need to know."""
         old_view = self._discovery.view
         change()

@@ -20,6 +20,9 @@ class PlannedDiscovery(Discovery):
     A running cluster is joined whatever its initial servers were. Otherwise, all servers in the plan must respond
     before the coordinator generates the IDs. The coordinator is the server with the lowest address among those that
     have the plan. Servers that only have `retry_join` adopt the IDs along with the plan.
+
+    A sole initial server may have lost the data of a cluster that has grown since. With `is_listening`, it doesn't
+    bootstrap until `listened` is called, which gives that cluster's members time to dial it.
     """
 
     def __init__(
@@ -32,6 +35,7 @@ class PlannedDiscovery(Discovery):
         contacts: Iterable[str] = (),
         configured_id: str = "",
         incarnation: int = 0,
+        is_listening: bool = False,
     ) -> None:
         other_addresses = [server.address for server in plan.servers if server.id != own_info.id]
         expect = len(plan.servers)
@@ -48,6 +52,7 @@ class PlannedDiscovery(Discovery):
         self._plan = plan
         self._planned = tuple((server.id, server.address) for server in plan.servers)
         self._has_contact = False
+        self._is_listening = is_listening
 
     @property
     def view(self) -> DiscoveryView:
@@ -66,7 +71,7 @@ class PlannedDiscovery(Discovery):
 
         The remaining initial servers may start much later.
         """
-        return inf if self._has_contact or self._unanswered_members else 0.0
+        return inf if self._has_contact or self._unanswered_members or self._is_listening else 0.0
 
     @property
     def waits_for_join(self) -> bool:
@@ -77,7 +82,14 @@ class PlannedDiscovery(Discovery):
         self._has_contact = True
         super().receive_view(view, asked, indirect=indirect)
 
+    def listened(self) -> None:
+        """Record that the members of an existing cluster have had time to dial this server."""
+        self._is_listening = False
+        self._decide()
+
     def _describe_progress(self) -> str:
+        if self._is_listening and not (self._unanswered_members or self.rejections):
+            return "listening for the members of an existing cluster, before this server bootstraps alone"
         met_ids = {view.info.id for view in self._planned_views()} | {self._own_info.id}
         missing = [server.address for server in self._plan.servers if server.id not in met_ids]
         awaited = [address for address in missing if address not in self.unresolved]
@@ -121,7 +133,7 @@ class PlannedDiscovery(Discovery):
     def _bootstrap(self) -> Decision | None:
         views = self._planned_views()
         have_all_met = len({view.info.id for view in views}) == len(self._planned) - 1
-        if not have_all_met or self._coordinator() != self._own_info.address:
+        if self._is_listening or not have_all_met or self._coordinator() != self._own_info.address:
             return None
         if not views and self.rejections:
             return None  # the server that rejected the query may belong to this server's cluster

@@ -122,7 +122,8 @@ class LoopNode(ClusterNode):
         return self._agent is None
 
     async def _start(self) -> Agent:
-        config = load([self.directory / "agent.json"], {}, dev=False)
+        flags = {"raftsim.bootstrap_wait": "0s"} if self.starts_new_cluster else {}
+        config = load([self.directory / "agent.json"], flags, dev=False)
         return await start_agent(config, self._loop.logs, self._failed)
 
     def _failed(self, reason: str) -> None:

@@ -150,6 +150,7 @@ def prepare(case: NewMember | Recovery) -> tuple[AgentConfig, SimFileSystem]:
     files = SimFileSystem()
     config_dir = Path("/etc/simulated")
     document = {"data_dir": str(SERVER_DIR.parent), "server": {"enabled": True, **case.server_block}}
+    document["raftsim"] = {"bootstrap_wait": "0s"}
     files.make_directory(config_dir)
     files.write(config_dir / "agent.json", json.dumps(document).encode())
     case.prepare(files)

@@ -101,7 +101,8 @@ async def test_discovered_cluster_must_be_the_configured_one(port) -> None:
 @pytest.mark.parametrize(
     ("settings", "first", "warning"),
     [
-        ({"plan": of(A)}, of(A), "found no cluster"),
+        ({"plan": of(A), "contacts": (B,)}, of(A), "found no cluster"),
+        ({"plan": of(A)}, of(A), ""),
         ({"plan": of(A, B)}, of(A, B), ""),
         ({"plan": of(A, B)}, None, "non-voter"),
         ({"bootstrap_expect": 3}, None, "non-voter"),

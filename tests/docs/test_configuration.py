@@ -29,7 +29,11 @@ NO_VALUE = {
     "Same as `bind_addr`",
     "All supported suites",
 }
-RELATIVE = {"`server` in `data_dir`", "`1s`, or twice the minimum if you set the minimum"}
+RELATIVE = {
+    "`server` in `data_dir`",
+    "`1s`, or twice the minimum if you set the minimum",
+    "`3.5s`, or `0s` with `-dev` or an RPC port of 0",
+}
 
 
 def defaults() -> AgentConfig:
@@ -70,6 +74,7 @@ def test_schema_defaults_match_settings_classes() -> None:
     assert (config.http_limits, config.rpc_limits) == (HttpLimits(), RpcLimits())
     assert config.tls == TlsSettings()
     assert config.server_dir == Path("/tmp/server")
+    assert config.bootstrap_wait_s == 3.5
 
 
 def test_reloadable_keys_are_documented() -> None:

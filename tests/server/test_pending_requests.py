@@ -8,7 +8,7 @@ from random import Random
 
 from raftsim.raft.config import of
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.pending_requests import PROPOSED, WAITING, WATCHING, PendingRequests
+from raftsim.server.pending_requests import WAITING, WATCHING, PendingRequests
 from raftsim.server.requests import OK, UNKNOWN, Outcome
 from tests.server.harness import ALL, Station
 
@@ -46,13 +46,13 @@ def test_next_deadline_tracks_the_earliest_pending_request() -> None:
         assert jobs.next_deadline == next_deadline
 
 
-def test_withdraw_removes_only_waiting_requests_and_gives_them_no_outcome() -> None:
+def test_withdraw_removes_the_requests_and_gives_them_no_outcome() -> None:
     jobs = table_at(0)
     outcomes: list[Outcome] = []
-    for stage in (WAITING, PROPOSED, WATCHING, WAITING):
+    for stage in (WAITING, WATCHING):
         jobs.begin(ALL, outcomes.append, relay=False).stage = stage
-    assert [job.stage for job in jobs.withdraw()] == [WAITING, WAITING]
-    assert [job.stage for job in jobs.open.values()] == [PROPOSED, WATCHING]
+    assert [job.stage for job in jobs.withdraw()] == [WAITING, WATCHING]
+    assert jobs.open == {}
     assert outcomes == []
 
 

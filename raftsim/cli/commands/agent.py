@@ -20,6 +20,7 @@ KEYS = {
     "rpc_port": "ports.rpc",
     "server": "server.enabled",
     "bootstrap_expect": "server.bootstrap_expect",
+    "bootstrap_wait": "raftsim.bootstrap_wait",
     "retry_join": "server.server_join.retry_join",
     "retry_interval": "server.server_join.retry_interval",
     "retry_max": "server.server_join.retry_max",
@@ -65,6 +66,11 @@ def sources(config: tuple[str, ...], values: dict[str, Any]) -> tuple[list[Path]
 @option("http-port", value="PORT", type=int, help="The operator API port, or 0 for any free port. Default: 4646.")
 @option("rpc-port", value="PORT", type=int, help="The port for peer traffic, or 0 for any free port. Default: 4647.")
 @option("bootstrap-expect", value="N", type=int, help="Number of servers to bootstrap the cluster with.")
+@option(
+    "bootstrap-wait",
+    value="TIME",
+    help="How long an empty server listens for its cluster before it bootstraps alone. Default: 3.5s, or 0s with -dev.",
+)
 @option("retry-join", value="ADDR", multiple=True, help="The RPC address of a server to join. Can be repeated.")
 @option("retry-interval", value="TIME", help="How long to wait between join attempts. Default: 30s.")
 @option("retry-max", value="N", type=int, help="Maximum number of join attempts. Default: 0 (unlimited).")
