@@ -23,7 +23,14 @@ from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Quer
 
 # These reasons mean that the server can't serve requests right now, although another server might.
 _SERVER_FAILURES: Final = frozenset(
-    {requests.NO_LEADER, requests.UNREACHABLE, requests.NOT_READY, requests.TIMED_OUT, requests.STOPPED}
+    {
+        requests.NO_LEADER,
+        requests.UNREACHABLE,
+        requests.NOT_READY,
+        requests.TIMED_OUT,
+        requests.STOPPED,
+        requests.NOT_CAUGHT_UP,
+    }
 )
 
 # The probe is a cheap linearizable read. A state machine without sessions rejects it as invalid, but a rejection also

@@ -20,7 +20,7 @@ from raftsim.embed.local_channel import LocalChannel, LocalClient
 from raftsim.embed.server import EmbeddedServer
 from raftsim.machine.plain_class import MachineFactory
 from raftsim.server.storage.errors import StorageError
-from raftsim.trace.events import ROLE
+from raftsim.trace.events import APPLY, ROLE
 
 _logger: Final = logging.getLogger("raftsim.agent")
 
@@ -81,7 +81,7 @@ async def serve(
     state_machine = create_machine(machine)
     failure = _Failure(address)
     leadership = Leadership()
-    runtime = Runtime(observer={ROLE: leadership.role_changed})
+    runtime = Runtime(observer={ROLE: leadership.role_changed, APPLY: leadership.applying})
     process = os.getpid()
     try:
         agent = await start_agent(
@@ -89,6 +89,7 @@ async def serve(
         )
     except (OSError, StorageError) as error:
         raise ServerFailed(address, str(error)) from error
+    leadership.follow(lambda: agent.node.leader_token)
     channel = LocalChannel(agent, ClientSettings(timeout_s=timeout_s), has_failed=lambda: failure.error is not None)
     client = LocalClient(address, channel)
     try:

@@ -112,7 +112,10 @@ class EmbeddedServer:
         return await self._client.query(query, stale=stale, after=after)
 
     async def wait_for_leadership(self) -> int:
-        """Wait until this server is the leader, and return its term. Raises Refused if the server stops first."""
+        """Wait until this server is the leader, and return a fencing token. Raises Refused if the server stops first.
+
+        The token is the term, plus the cluster's index offset after a restore or a recovery.
+        """
         return await self._leadership.gained()
 
     async def wait_for_leadership_loss(self) -> None:
@@ -122,9 +125,9 @@ class EmbeddedServer:
     def leadership(self) -> AbstractAsyncContextManager[int]:
         """Run an `async with` block while this server is the leader.
 
-        The statement waits for leadership and provides the term. If the server steps down or stops, the block is
-        canceled and the statement raises LeadershipLost. A leader that's paused or isolated notices late, so two
-        servers' blocks can overlap.
+        The statement waits for leadership and provides the fencing token. If the server steps down or stops, or a
+        restore changes the token, the block is canceled and the statement raises LeadershipLost. A leader that's paused
+        or isolated notices late, so two servers' blocks can overlap.
         """
         return self._leadership.held()
 

@@ -25,7 +25,7 @@ TOKENS: Final = "ACLToken"  # event topics
 POLICIES: Final = "ACLPolicy"
 ROLES: Final = "ACLRole"
 MERGED: Final = "acl-merged"  # the name of a query that combines others
-_MAX_MERGED: Final = 3
+_MAX_MERGED: Final = 3  # Each one can be a whole list, so this limits the cost of one query.
 
 # Command results.
 OK: Final = "ok"

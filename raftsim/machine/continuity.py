@@ -1,14 +1,17 @@
-"""The outermost state machine wrapper, which keeps indexes increasing and leases in force across an operator's restore.
+"""The outermost state machine wrapper, which keeps indexes increasing across a restore or a forced recovery.
 
-A rebuilt cluster's log starts over, but clients still hold the old cluster's indexes, such as fencing tokens. The inner
-state machine therefore sees each log index plus an offset, and a restore raises the offset as far as necessary. Every
-index in a result, a query, or an event comes from the inner state machine, so they all include the offset.
+A rebuilt or recovered cluster's log reuses indexes, but clients still hold the old ones, such as fencing tokens. The
+inner state machine therefore sees each log index plus an offset. Every index in a result, a query, or an event comes
+from the inner state machine, so they all include the offset. Two commands raise it (see server/fresh_indexes.py):
 
-A restore announces itself with `prepare_restore_command`. A restore without that command was logged by an earlier
-release, and is replayed as that release applied it. An earlier release stops at the command, so it can't diverge.
+- A restore announces itself with `prepare_restore_command`, and then also keeps leases in force. A restore without that
+  command was logged by an earlier release, and is replayed as that release applied it.
+- `recovery_command` follows a forced recovery. It also renumbers the stored objects, because the survivors may have
+  committed other entries than the lost servers did at the same indexes.
 
-Once a command of peer protocol 9 has been applied, snapshots start with a header, which also stops an earlier release.
-Archives never have the header, because their metadata records the index with the offset already added.
+An earlier release stops at a command that it doesn't know, so it can't diverge. Once such a command has been applied,
+snapshots start with a header, which also stops that release. Archives never have a header, because their metadata
+records the index with the offset already added.
 """
 
 from __future__ import annotations
@@ -17,44 +20,67 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Any, Final
 
-from raftsim.machine.base import CONTINUITY_SINCE, InvalidRequest, LeaseKeeping, Machine, Slices, take_bytes
+from raftsim.machine.base import (
+    CONTINUITY_SINCE,
+    InvalidRequest,
+    LeaseKeeping,
+    Machine,
+    Slices,
+    run_to_completion,
+    take_bytes,
+)
 from raftsim.machine.sessions import BOUND_REGISTER_PREFIX
 from raftsim.machine.watches import Watches
 
 PREFIX: Final = b"\xc1restore"
+RECOVERY_PREFIX: Final = b"\xc1recovery"
+RECOVERY_SINCE: Final = 11  # the peer protocol that introduced `recovery_command`
 MAX_INDEX: Final = 1 << 60  # the highest index for a restore; session IDs start above it (session_table.py)
+# How far indexes skip ahead if the leader's clock is behind them. That's many hours of writes at full speed.
+INDEX_GAP: Final = 1_000_000_000
 
-_NEW_COMMANDS: Final = (PREFIX, BOUND_REGISTER_PREFIX)
+_NEW_COMMANDS: Final = (PREFIX, RECOVERY_PREFIX, BOUND_REGISTER_PREFIX)
+_OWN_COMMANDS: Final = (PREFIX, RECOVERY_PREFIX)
 _NUMBER_BYTES: Final = 8
 _COMMAND_BYTES: Final = len(PREFIX) + _NUMBER_BYTES + 1
-_HEADER_BYTES: Final = len(PREFIX) + 2 * _NUMBER_BYTES + 1
 
 
 class WithContinuity:
     """A `Machine` that adds `offset` to every log index. `keeper` is the inner state machine, if it can keep leases.
 
     `upgraded` is whether a command of peer protocol 9 has been applied, after which no member can be older.
+    `recoveries` is the number of the last forced recovery that has raised the offset.
     `watches` is told whenever the whole state is replaced.
     """
 
-    def __init__(self, machine: Machine, keeper: LeaseKeeping | None, watches: Watches | None = None) -> None:
+    def __init__(
+        self, machine: Machine, keeper: LeaseKeeping | None, watches: Watches | None = None, *, renumbers: bool = True
+    ) -> None:
+        """Set `renumbers` to False for a custom state machine, because a recovery mustn't depend on its snapshots."""
         self.watches = watches or Watches()
         self.offset = 0
         self.upgraded = False
+        self.recoveries = 0
         self._machine = machine
         self._keeper = keeper
+        self._renumbers = renumbers
         self._min_index = 0  # the lowest index for the announced restore, or 0 if there's none
         self._other_history = False  # whether the announced restore's archive may be from another history
 
     def check_command(self, data: bytes) -> int | None:
-        if not data.startswith(PREFIX):
+        if not data.startswith(_OWN_COMMANDS):
             return self._machine.check_command(data)
+        if data.startswith(RECOVERY_PREFIX):
+            raise InvalidRequest("only the leader can record a recovery")
         decode_prepare_restore(data)
         return CONTINUITY_SINCE
 
     def apply(self, index: int, data: bytes) -> Any:
         if data.startswith(_NEW_COMMANDS):
             self.upgraded = True
+            if data.startswith(RECOVERY_PREFIX):
+                run_to_completion(self.recover(index, data))
+                return None
             if data.startswith(PREFIX):
                 # A late command from an abandoned restore must not make the current restore less cautious.
                 min_index, same_history = decode_prepare_restore(data)
@@ -63,31 +89,40 @@ class WithContinuity:
                 return None
         return self._machine.apply(index + self.offset, data)
 
+    def recover(self, index: int, data: bytes) -> Slices[None]:
+        """Apply a `recovery_command` in slices, after which `apply` has nothing left to do for it."""
+        recoveries, time_us = decode_recovery(data)
+        if recoveries <= self.recoveries:
+            return
+        new_index = fresh_index(index + self.offset, time_us)
+        if self._renumbers:
+            if self._keeper is not None:
+                self._keeper.keep_leases(keep=False, same_history=True)  # The snapshot already has them.
+            yield from self._machine.replace(new_index, self._machine.snapshot())
+            self.watches.state_replaced()
+        self.offset = new_index - index
+        self.recoveries = recoveries
+
     def query(self, query: tuple[Any, ...]) -> Any:
         return self._machine.query(query)
 
     def snapshot(self) -> Iterator[bytes]:
-        header = PREFIX + _encode(self.offset) + _encode(self._min_index) + bytes([self._other_history])
-        return chain([header] if self.upgraded else [], self._machine.snapshot())
+        headers = [RECOVERY_PREFIX + _encode(self.recoveries)] if self.recoveries else []
+        if self.upgraded:
+            headers.append(PREFIX + _encode(self.offset) + _encode(self._min_index) + bytes([self._other_history]))
+        return chain(headers, self._machine.snapshot())
 
     def archived_state(self) -> Iterator[bytes]:
         """Return the state for an operator's archive, which is what `replace` accepts."""
         return self._machine.snapshot()
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
-        rest = iter(state)
-        pieces = take_bytes(rest, _HEADER_BYTES)
-        start = b"".join(pieces)
-        upgraded = start.startswith(PREFIX)
-        numbers = b""
-        if upgraded:
-            if len(start) < _HEADER_BYTES:
-                raise ValueError("truncated index offset")
-            numbers = start[len(PREFIX) : _HEADER_BYTES]
-            pieces = [start[_HEADER_BYTES:]]
-        yield from self._machine.restore(chain(pieces, rest))
+        recoveries, rest = _split_header(iter(state), RECOVERY_PREFIX, _NUMBER_BYTES)
+        numbers, rest = _split_header(rest, PREFIX, 2 * _NUMBER_BYTES + 1)
+        yield from self._machine.restore(rest)
         self.watches.state_replaced()
-        self.upgraded = upgraded
+        self.upgraded = bool(numbers)
+        self.recoveries = int.from_bytes(recoveries, "big")
         self.offset = int.from_bytes(numbers[:_NUMBER_BYTES], "big")
         self._min_index = int.from_bytes(numbers[_NUMBER_BYTES : 2 * _NUMBER_BYTES], "big")
         self._other_history = any(numbers[2 * _NUMBER_BYTES :])
@@ -102,6 +137,15 @@ class WithContinuity:
         yield from self._machine.replace(index + offset, state)
         self.watches.state_replaced()
         self.offset = offset
+
+
+def fresh_index(known_index: int, time_us: int) -> int:
+    """Return an index above those that another history may have issued after `known_index`.
+
+    No cluster writes once per microsecond, so an index that starts at the time never overtakes it. Adding the gap to
+    every index would break that rule for the next history.
+    """
+    return time_us if time_us > known_index else known_index + INDEX_GAP
 
 
 def prepare_restore_command(min_index: int, *, same_history: bool) -> bytes:
@@ -120,6 +164,31 @@ def decode_prepare_restore(data: bytes) -> tuple[int, bool]:
     if not 0 < min_index <= MAX_INDEX:
         raise InvalidRequest(f"the index for a restore must be between 1 and {MAX_INDEX}")
     return min_index, data[-1] == 1
+
+
+def recovery_command(recoveries: int, time_us: int) -> bytes:
+    """Build the command that follows the cluster's forced recovery with this number, at the leader's Unix time."""
+    return RECOVERY_PREFIX + _encode(recoveries) + _encode(time_us)
+
+
+def decode_recovery(data: bytes) -> tuple[int, int]:
+    """Return the arguments of `recovery_command`. Raises InvalidRequest."""
+    numbers = data[len(RECOVERY_PREFIX) :]
+    if len(numbers) != 2 * _NUMBER_BYTES:
+        raise InvalidRequest("invalid recovery command: expected a number and a time")
+    return int.from_bytes(numbers[:_NUMBER_BYTES], "big"), int.from_bytes(numbers[_NUMBER_BYTES:], "big")
+
+
+def _split_header(state: Iterator[bytes], prefix: bytes, size: int) -> tuple[bytes, Iterator[bytes]]:
+    """Return the `size` bytes after `prefix`, or b"" if the state doesn't start with it, and the rest of the state."""
+    end = len(prefix) + size
+    pieces = take_bytes(state, end)
+    start = b"".join(pieces)
+    if not start.startswith(prefix):
+        return b"", chain(pieces, state)
+    if len(start) < end:
+        raise ValueError("truncated index offset")
+    return start[len(prefix) : end], chain([start[end:]], state)
 
 
 def _encode(number: int) -> bytes:

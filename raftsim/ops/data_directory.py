@@ -84,6 +84,9 @@ def entry_contents(entry: Entry) -> dict[str, Any]:
     if entry.data.startswith(continuity.PREFIX):
         min_index, same_history = continuity.decode_prepare_restore(entry.data)
         return {"CommandType": "restore", "Body": {"MinIndex": min_index, "SameHistory": same_history}}
+    if entry.data.startswith(continuity.RECOVERY_PREFIX):
+        recoveries, time_us = continuity.decode_recovery(entry.data)
+        return {"CommandType": "recovery", "Body": {"Recoveries": recoveries, "MinIndex": time_us}}
     if entry.data.startswith(_SESSION):
         return {"CommandType": "session", "Body": _plain(_unpacked(entry.data.removeprefix(_SESSION)))}
     match _unpacked(entry.data):

@@ -10,13 +10,14 @@ access may be uncommitted, but the leader that appended that entry had authorize
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Literal
 
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_records import PREFIX
 from raftsim.machine.base import InvalidRequest, Slices
+from raftsim.machine.continuity import RECOVERY_PREFIX, decode_recovery, fresh_index
 from raftsim.raft.log import COMMAND, Entry
 from raftsim.server.operator_restore import ends_restore
 
@@ -46,8 +47,8 @@ class AclReplay:
         query = ("acl", secret_digest)
         lookup = self.acl.query(query)
         has_access = yield from allows(lookup)
-        for index, entry in enumerate(self.entries, self.first_index):
-            if index % SCAN_SLICE == 0:
+        for number, (index, entry) in enumerate(self._indexed_entries(), 1):
+            if number % SCAN_SLICE == 0:
                 yield
             if not _may_change_acl(entry):
                 continue
@@ -62,6 +63,16 @@ class AclReplay:
             if existed and lookup["token"] is None:
                 return UNDECIDED  # Recreating it with the same secret must not revive it.
         return GRANTED if has_access else UNDECIDED
+
+    def _indexed_entries(self) -> Iterator[tuple[int, Entry]]:
+        """Follow a recovery's offset, because a conditional change compares its index with those of earlier changes."""
+        index = self.first_index
+        for entry in self.entries:
+            if entry.kind == COMMAND and isinstance(entry.data, bytes) and entry.data.startswith(RECOVERY_PREFIX):
+                _, time_us = decode_recovery(entry.data)
+                index = fresh_index(index, time_us)
+            yield index, entry
+            index += 1
 
     def _apply(self, index: int, entry: Entry) -> bool:
         """Apply an entry, and return whether its effect is known."""

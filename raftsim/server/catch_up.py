@@ -1,8 +1,7 @@
 """Tracks whether a server has caught up since it started.
 
 A server starts with only its snapshot's state, and a wiped server has even less. Until it has caught up, it must not
-serve that state, save it as a backup, or check tokens against it. However, an empty server that hasn't heard from a
-leader looks the same as a new cluster's server, so it serves stale reads from its empty state.
+serve that state, save it as a backup, or check tokens against it.
 
 Invariant: a server that has caught up has applied every entry that it applied before it started. There are two ways to
 find an entry that's late enough:
@@ -75,10 +74,9 @@ class CatchUp:
             self.is_complete = True
 
     @property
-    def may_be_rewound(self) -> bool:
-        """Whether the state may lack writes that this server had before a restart or a wipe."""
-        looks_new = self._started_empty and self.target is None
-        return not (self.is_complete or looks_new)
+    def looks_new(self) -> bool:
+        """Whether this server is empty and hasn't heard from a leader, so it can't tell if its cluster has any data."""
+        return self._started_empty and self.target is None
 
     def commit_to_store(self) -> EntryId | None:
         """Return a committed entry that covers everything this server has ever applied, or None if none is known.

@@ -107,9 +107,13 @@ class FailureDetector:
 
         A live server refutes the mark, and this server ignores a mark for itself. As in Nomad, a target that is the
         only other live server isn't notified, so it doesn't refute the mark until it comes back.
+
+        Agents on one host share a name by default. If several servers have the name, only those that are down are
+        marked.
         """
         others = {id for id in self.roster.known if id != self._own_info.id and self.is_alive(id, now)}
-        for id in self.roster.ids_with_name(request.name):
+        named = self.roster.ids_with_name(request.name)
+        for id in named if len(named) == 1 else [id for id in named if not self.is_alive(id, now)]:
             mark = PRUNED if request.prune else LEAVING
             if others == {id}:
                 self._local_marks[id] = mark

@@ -33,11 +33,16 @@ class History:
 
 @dataclass(frozen=True, slots=True)
 class Recovery:
-    """One server's forced recovery, which left the history `previous` and continued in `term`."""
+    """One server's forced recovery, which left the history `previous` and continued in `term`.
+
+    `renumbers` is False if a release before 0.7.0 made it. That history may have been serving for a long time, so its
+    indexes stay as they are (fresh_indexes.py).
+    """
 
     previous: History
     history: History
     term: int
+    renumbers: bool = True
 
 
 def recover_history(

@@ -7,6 +7,9 @@ already is one. If the old disk returned later, it would vote without the entrie
 Each initial server therefore records which disks the others have before it confirms them, and later members copy
 that record. A founder that restarts without any entry from a leader is only accepted with the recorded disk. Rejecting
 it loses nothing, because it has acknowledged nothing.
+
+A forced recovery also makes founders, because its survivors can't know each other's disks. An operator could recover
+two disks of one server, so the members of a recovered history record the first disk of each founder that they meet.
 """
 
 from __future__ import annotations
@@ -15,8 +18,9 @@ from collections.abc import Iterable
 from typing import TypeAlias
 
 from raftsim.raft.config import Server
-from raftsim.raft.log import Restored
+from raftsim.raft.log import EntryId, HardState
 from raftsim.server.cluster_id import printable
+from raftsim.server.history import Recovery
 from raftsim.server.peer_messages import PeerInfo
 
 # The IDs and incarnations of initial servers. The incarnation is 0 if the server's release doesn't report it.
@@ -35,9 +39,10 @@ def with_disk(disks: InitialDisks, server_id: str, incarnation: int) -> InitialD
     return tuple({**dict(disks), server_id: incarnation}.items())
 
 
-def is_empty_founder(restored: Restored) -> bool:
-    """Return whether a disk has a founder's vote, but nothing in its log besides the initial configuration."""
-    return restored.hard.founder and restored.snapshot is None and restored.base_index + len(restored.entries) <= 1
+def is_empty_founder(hard: HardState, last: EntryId, recovery: Recovery | None) -> bool:
+    """Return whether a disk has a founder's vote, but no entry from a leader of its history."""
+    last_term, last_index = last
+    return hard.founder and (last_index <= 1 if recovery is None else last_term < recovery.term)
 
 
 def founder_conflict(disks: InitialDisks, founder: PeerInfo, incarnation: int) -> str:
@@ -46,6 +51,6 @@ def founder_conflict(disks: InitialDisks, founder: PeerInfo, incarnation: int) -
         return ""
     name = printable(founder.name)
     return (
-        f"{name} has a data directory that was replaced before the cluster's first election. Move that directory "
-        f"aside and restart {name}"
+        f"{name} has a data directory that was replaced before the first election after a bootstrap or a recovery. "
+        f"Put the other directory back, or move this one aside, and restart {name}"
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from raftsim.machine.continuity import RECOVERY_PREFIX
 from raftsim.raft.log import NOOP, Log
 from raftsim.server.initial_config import is_initial_config
 from raftsim.server.status_types import LastWriteStatus
@@ -11,9 +12,14 @@ def last_write(log: Log, end: int) -> LastWriteStatus:
     """Return the last write up to index `end`. If the log has none, return its last compacted entry, or index 0."""
     for index in range(end, log.base_index, -1):
         entry = log.slice(index - 1, index)[0]
-        if entry.kind != NOOP and isinstance(entry.data, bytes) and not is_initial_config(entry.data):
+        if entry.kind != NOOP and isinstance(entry.data, bytes) and not is_leaders_own(entry.data):
             return {"term": entry.term, "index": index, "compacted": False}
     return {"term": log.base_term, "index": log.base_index, "compacted": log.base_index > 0}
+
+
+def is_leaders_own(command: bytes) -> bool:
+    """Return whether a leader logs this command by itself, even in a cluster that nobody uses."""
+    return is_initial_config(command) or command.startswith(RECOVERY_PREFIX)
 
 
 class WriteMemory:

@@ -6,7 +6,7 @@ From the inside out, they are:
 - `WithAutopilot`, which holds the autopilot and scheduler configurations
 - `WithAcl`, which holds tokens, policies, and root keys
 - `OldProtocolMachine`, if the server imitates an earlier release
-- `WithContinuity`, which keeps indexes and leases valid across a restore
+- `WithContinuity`, which keeps indexes and leases valid across a restore or a forced recovery
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ class MachineLayers:
         if isinstance(listener, Events):
             listener.last_change = self._last_change
         versioned: Machine = OldProtocolMachine(self.acl, self.locks, peer_protocol) if is_old else self.acl
-        self.continuity = WithContinuity(versioned, lease_keeping(machine), watches)
+        self.continuity = WithContinuity(versioned, lease_keeping(machine), watches, renumbers=self.is_standard)
 
     def _last_change(self) -> int:
         """Return the index of the latest change to a token, a policy, or the default state machine's variables."""

@@ -36,6 +36,8 @@ from raftsim.server.autopilot import Autopilot
 from raftsim.server.catch_up import CatchUp
 from raftsim.server.compaction import Compaction
 from raftsim.server.failure_detector import FailureDetector
+from raftsim.server.fresh_indexes import FreshIndexes
+from raftsim.server.history import Recovery
 from raftsim.server.joining import Standing
 from raftsim.server.large_requests import EntryDecoding
 from raftsim.server.latency_samples import LatencySamples
@@ -72,6 +74,7 @@ class Node:
     `restored` is the state loaded from disk. `rng` generates the election timeouts and the first request number.
     `listener` is notified of changes to ACL tokens and policies. `view` gives other code read-only access to the node.
     `history_id` identifies the cluster's history, and goes into the IDs of the sessions that this server registers.
+    `recovery` is the forced recovery that started that history, if this server took part in it.
     `on_machine_error` and `copies_results` configure the `Boundary` around a custom state machine.
     """
 
@@ -89,6 +92,7 @@ class Node:
         node_settings: NodeSettings,
         cluster_id: str,
         history_id: str,
+        recovery: Recovery | None = None,
         observer: Observer | None = None,
         listener: Listener | None = None,
         on_machine_error: OnError | None = None,
@@ -132,6 +136,7 @@ class Node:
         # The members
         detector = self.failure_detector = FailureDetector(info, raft, Roster(info))
         self.gate = UpgradeGate(raft, self.continuity, self.layers.locks, detector.roster.known)
+        self.fresh_indexes = FreshIndexes(raft, self.continuity, clock, detector.roster.known, recovery)
         self.standing = Standing(raft, clock, node_settings.dead_after_s, self.gate)
         self.reachability = Reachability(info, raft, network, detector, self.standing)
         config = self.layers.autopilot
@@ -401,7 +406,9 @@ class Node:
             if entry.kind == RESTORE_STEP and not self.restore_buffer.advance(index, entry):
                 hi = index - 1  # the step continues in later turns
                 break
-            if self.entry_decoding is not None and not self.entry_decoding.advance(index, entry):
+            if not self.fresh_indexes.advance(index, entry) or (
+                self.entry_decoding is not None and not self.entry_decoding.advance(index, entry)
+            ):
                 hi = index - 1
                 break
             if self.observer is not None:
@@ -432,6 +439,7 @@ class Node:
     def _start_restore(self, meta: SnapshotMeta) -> None:
         self.apply_to = max(self.apply_to, meta.index)
         self.restore_buffer.forget()
+        self.fresh_indexes.forget()
         if self.entry_decoding is not None:
             self.entry_decoding.forget()
         self.snapshot_restore.begin(meta)
@@ -470,6 +478,7 @@ class Node:
             detector=detector,
             catch_up=self.catch_up,
             session_binding=SessionBinding(self.raft, self.continuity, detector.roster.known, history_id, cluster_id),
+            fresh_indexes=self.fresh_indexes,
             decode_ahead=self.layers.decode_ahead,
         )
 

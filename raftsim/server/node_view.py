@@ -7,7 +7,7 @@ simulated servers.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Final, Protocol
+from typing import Any, Final, Protocol
 
 from raftsim.machine.base import SnapshotCheck
 from raftsim.machine.continuity import WithContinuity
@@ -17,9 +17,11 @@ from raftsim.raft.output import Committed, ConfigChanged, RoleChanged
 from raftsim.raft.raft import Raft
 from raftsim.server.acl_replay import AclReplay
 from raftsim.server.autopilot import Autopilot
+from raftsim.server.catch_up import CatchUp
 from raftsim.server.compaction import Compaction
 from raftsim.server.discovery import Discovery, describe_found_servers, describe_unresolved
 from raftsim.server.failure_detector import FailureDetector, KnownServer
+from raftsim.server.fresh_indexes import FreshIndexes
 from raftsim.server.history import Recovery
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.leader_duties import LeaderDuties
@@ -93,6 +95,16 @@ class NodeView:
         return node.continuity.offset + (0 if node.layers.is_standard else node.snapshot_restore.restored_index)
 
     @property
+    def leader_token(self) -> int | None:
+        """A fencing token for this leader, or None until it has applied the entries of earlier leaders.
+
+        Terms start over in a rebuilt cluster, and a recovery can reuse them, so the token includes the index offset.
+        """
+        node = self._node
+        is_current = node.raft.ready and node.applied_index >= node.raft.term_start_index
+        return node.raft.term + node.continuity.offset if is_current and not node.fresh_indexes.is_due() else None
+
+    @property
     def leader_address(self) -> str:
         """The leader's address for peers and clients, or "" if no leader is known."""
         raft = self._node.raft
@@ -124,6 +136,10 @@ class NodeView:
     def members(self) -> list[KnownServer]:
         """Return the cluster members and their health as this server sees them (see `FailureDetector.members`)."""
         return self._node.failure_detector.members(self._node.clock.now())
+
+    def lookup_on_empty_server(self, secret_digest: str) -> dict[str, Any] | None:
+        """Return the result of an "acl" query, or None unless this server is empty and hasn't heard from a leader."""
+        return self._node.layers.acl.query(("acl", secret_digest)) if self._node.catch_up.looks_new else None
 
     def acl_replay(self) -> AclReplay | None:
         """Return what it takes to check a token against this server's log.
@@ -226,6 +242,8 @@ class NodeParts(Protocol):
     clock: Clock
     router: RequestRouter
     failure_detector: FailureDetector
+    catch_up: CatchUp
+    fresh_indexes: FreshIndexes
     compaction: Compaction
     autopilot: Autopilot
     duties: LeaderDuties

@@ -21,7 +21,7 @@ from typing import Final
 
 from raftsim.machine.base import CONTINUITY_SINCE, Machine, Slices
 from raftsim.machine.boundary import stop_at
-from raftsim.machine.continuity import MAX_INDEX, prepare_restore_command
+from raftsim.machine.continuity import prepare_restore_command
 from raftsim.machine.user_errors import MachineError
 from raftsim.raft.log import RESTORE_STEP, Entry
 from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, Command, Outcome, RestoreStep
@@ -34,6 +34,8 @@ PART_BYTES: Final = 1 << 20
 MAX_BYTES: Final = 256 << 20  # maximum size of a restored state
 MAX_ENTRIES: Final = 1 << 18  # maximum span from the first step to the last, counting all entries in between
 INVALID_STATE: Final = "invalid state for this state machine: "
+# Every JSON parser represents integers up to 2**53 exactly, and this leaves room for later indexes.
+MAX_RESTORED_INDEX: Final = 3 << 51
 _ATTEMPTS: Final = 3
 
 _BEGIN: Final = 0
@@ -163,7 +165,8 @@ def restore_steps(
 
     Afterward, the indexes that clients see exceed `saved_index`, the index at which the state was saved, and are at
     least `min_index`. If the receiving server emulates an older `peer_protocol`, it restores as that release did.
-    Set `same_history` only if the state was saved in this cluster's history (machine/lease_merge.py).
+    Set `same_history` only if the state was saved in this cluster's history (machine/lease_merge.py). Otherwise,
+    the leader also raises the indexes above those of the other history (fresh_indexes.py).
 
     Send each request's outcome back into the generator. Each request may go to a different server. The generator
     returns the overall outcome:
@@ -173,8 +176,9 @@ def restore_steps(
     - `unknown`
     """
     lowest_index = max(saved_index + 1, min_index)
-    if lowest_index > MAX_INDEX:
-        return Outcome(REFUSED, reason=INVALID, detail=f"the index {lowest_index} exceeds the limit of {MAX_INDEX}")
+    if lowest_index > MAX_RESTORED_INDEX:
+        detail = f"the index {lowest_index} exceeds the limit of {MAX_RESTORED_INDEX}"
+        return Outcome(REFUSED, reason=INVALID, detail=detail)
     begin_outcome = yield from _retry_until_known(_step(_BEGIN))
     if begin_outcome.kind != OK:
         return _refused_outcome(begin_outcome)

@@ -8,7 +8,7 @@ from typing import Final
 from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
 from raftsim.server.requests import Relay, RelayReply
 
-PEER_PROTOCOL: Final = 10  # the peer protocol version of this release (see rolling_upgrades.py)
+PEER_PROTOCOL: Final = 11  # the peer protocol version of this release (see rolling_upgrades.py)
 OLDEST_PROTOCOL: Final = 6  # the oldest version that is still supported
 REMOVALS_SINCE: Final = 10  # the version that introduced probes, and removal records in configurations
 

@@ -8,6 +8,7 @@ snapshot.
 Peer protocol 7 introduced variable locks and the protocol announcement itself. Peer protocol 8 introduced two ACL
 commands. Peer protocol 9 introduced session IDs that are bound to a history (session_binding.py), and restores that
 preserve indexes and leases (machine/continuity.py). Peer protocol 10 introduced removal records in configurations.
+Peer protocol 11 introduced the command that raises indexes after a forced recovery (fresh_indexes.py).
 """
 
 from __future__ import annotations

@@ -50,7 +50,7 @@ def test_replaced_disk_does_not_elect_a_server_that_lacks_a_write(witness_joined
             world.restart("n1")
             world.run(5)
             assert world.leader() is None
-            assert "replaced before the cluster's first election" in world.servers["n1"].halted
+            assert "replaced before the first election" in world.servers["n1"].halted
 
         world.attach_disk("n1", new_disk)
         world.restart("n1")
@@ -67,7 +67,7 @@ def test_leader_sends_no_entries_to_a_replaced_disk():
         for _ in range(5):
             world.restart("n1")
             world.run(2)
-            assert "replaced before the cluster's first election" in world.servers["n1"].halted
+            assert "replaced before the first election" in world.servers["n1"].halted
 
 
 def test_founder_that_missed_the_first_election_keeps_its_vote():

@@ -212,3 +212,15 @@ def test_server_has_not_joined_while_its_join_may_be_rolled_back():
         world.run(10)
         world.faults.clear(world.faults.rows)
         wait_for(world, lambda: standing.has_joined, 30)
+
+
+@pytest.mark.parametrize(("key", "joins"), [(None, True), ("c3RyYW5nZXIncyBrZXkhIQ==", False)])
+def test_only_a_key_tells_a_stranger_at_a_listed_address_from_the_intended_server(key, joins):
+    """An empty server knows nothing but the address, so it can't tell who should be there."""
+    with AgentWorld(2, config=FAST_RETRIES, down=["n1", "n2"]) as world:
+        world.configure("n2", {"server.bootstrap_expect": 1, RETRY_JOIN: None, "server.encrypt": key})
+        world.configure("n1", {"server.encrypt": key and "aW50ZW5kZWQgY2x1c3Rlcg=="})
+        world.restart("n2")
+        world.restart("n1")
+        world.run(5)
+        assert (cluster_id(world, "n1") == cluster_id(world, "n2")) == joins

@@ -228,4 +228,4 @@ def test_server_keeps_running_and_retries_if_it_cannot_store_a_peers_protocol():
         assert peer_protocols.read(directory) == {}
         world.faults.clear([fault])
         world.run(2)
-        assert peer_protocols.read(directory) == {world.rpc_address(leader): 10, world.rpc_address(rolled_back): 9}
+        assert peer_protocols.read(directory) == {world.rpc_address(leader): 11, world.rpc_address(rolled_back): 9}

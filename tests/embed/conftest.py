@@ -7,7 +7,14 @@ from raftsim.embed import serve
 from tests.embed.journal import Journal
 
 # For a server that's alone. With `check_quorum`, it would step down whenever one sync took longer than this timeout.
-FAST_ELECTIONS = {"raftsim": {"election_timeout_min": "50ms", "heartbeat_interval": "10ms", "check_quorum": False}}
+FAST_ELECTIONS = {
+    "raftsim": {
+        "election_timeout_min": "50ms",
+        "heartbeat_interval": "10ms",
+        "check_quorum": False,
+        "bootstrap_wait": "0s",
+    }
+}
 
 
 @pytest.fixture

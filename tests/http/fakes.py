@@ -106,6 +106,9 @@ class FakeNode(NodeView):
     has_standard_machine = False
     check_class_snapshot = None
 
+    def lookup_on_empty_server(self, _secret_digest: str) -> None:
+        return None
+
     def __init__(self, agent: FakeAgent) -> None:
         self._agent = agent
 

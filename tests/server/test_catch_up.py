@@ -69,10 +69,10 @@ def test_restarted_server_refuses_stale_reads_without_leader(stale_request: Requ
     assert outcome_of(restarted(with_snapshot=with_snapshot), stale_request) == BEHIND
 
 
-def test_server_that_never_joined_has_nothing_to_save() -> None:
+def test_server_that_never_joined_has_nothing_to_serve() -> None:
     station = Station("a", of("a", "b", "c"))
-    assert outcome_of(station, SAVE) == Outcome(REFUSED, reason=NOT_CAUGHT_UP, detail={"empty": True})
-    assert outcome_of(station, READ) == Outcome(OK, ())
+    for request in (SAVE, READ):
+        assert outcome_of(station, request) == Outcome(REFUSED, reason=NOT_CAUGHT_UP, detail={"empty": True})
 
 
 def test_caught_up_server_serves_stale_reads_without_leader() -> None:

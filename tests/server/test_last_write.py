@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from raftsim.machine.continuity import recovery_command
 from raftsim.raft.log import COMMAND, NOOP, Entry, Log
 from raftsim.server.last_write import WriteMemory
 
@@ -20,6 +21,11 @@ def test_write_is_remembered_across_compactions() -> None:
     for index in (3, 4):
         compact(memory, log, index)
         assert memory.last_write(log, 4) == {"term": 2, "index": 2, "compacted": False}
+
+
+def test_recovery_is_not_a_write() -> None:
+    log = Log([Entry(1, COMMAND, b"x"), Entry(2, NOOP, b""), Entry(2, COMMAND, recovery_command(1, 5))], 0, 0)
+    assert WriteMemory().last_write(log, 3)["index"] == 1
 
 
 def test_write_after_the_snapshot_is_not_remembered() -> None:

@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from raftsim.machine.continuity import MAX_INDEX, decode_prepare_restore
+from raftsim.machine.continuity import decode_prepare_restore
 from raftsim.raft.config import of
 from raftsim.raft.log import RESTORE_STEP, Entry
 from raftsim.server import operator_restore
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.operator_restore import RestoreBuffer, restore_steps
+from raftsim.server.operator_restore import MAX_RESTORED_INDEX, RestoreBuffer, restore_steps
 from raftsim.server.requests import (
     INVALID,
     LEADERSHIP_LOST,
@@ -373,7 +373,7 @@ def test_restore_is_in_progress_while_the_last_step_is_applied() -> None:
         ({"saved_index": 41}, (42, False)),
         ({"saved_index": 41, "min_index": 7, "same_history": True}, (42, True)),
         ({"saved_index": 41, "min_index": 90, "peer_protocol": 8}, (90, False)),
-        ({"saved_index": MAX_INDEX - 1}, (MAX_INDEX, False)),
+        ({"saved_index": MAX_RESTORED_INDEX - 1}, (MAX_RESTORED_INDEX, False)),
     ],
 )
 def test_lowest_index_is_announced_before_the_last_step(options: dict[str, Any], announced: tuple[int, bool]) -> None:

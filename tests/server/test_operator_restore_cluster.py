@@ -115,7 +115,7 @@ def test_every_variable_gets_the_index_of_the_restore() -> None:
     restoring = world.restore(elected(world), archive())
     assert finish(world, restoring) == OK
     assert restoring.outcome is not None
-    index = restoring.outcome.value["index"]
+    index = restoring.outcome.value["index"] + world.status(elected(world))["index_offset"]
     found = world.request(elected(world), Query(("list", "default", "")))
     assert {each["ModifyIndex"] for each in found.value["variables"]} == {found.value["index"]} == {index}
     assert world.request(elected(world), put("k1", "later")).value["index"] > index
@@ -131,7 +131,8 @@ def test_restore_wakes_blocking_queries() -> None:
     restoring = world.restore(leader, archive())
     assert finish(world, restoring) == OK
     assert restoring.outcome is not None
-    assert [each.outcome and each.outcome.value["index"] for each in waiting] == [restoring.outcome.value["index"]] * 2
+    index = restoring.outcome.value["index"] + world.status(leader)["index_offset"]
+    assert [each.outcome and each.outcome.value["index"] for each in waiting] == [index] * 2
 
 
 def test_restore_invalidates_sessions() -> None:

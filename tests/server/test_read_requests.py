@@ -303,6 +303,8 @@ def test_blocking_query_returns_the_unchanged_result_after_its_wait(
     wait_s: float, deadline: float, timer_delay: float
 ) -> None:
     station = follower_of_b(max_query_wait_s=7.0)
+    station.receive(Append(1, "b", "a", 1, 0, [Entry(1, COMMAND, b"2")], 2, 0))
+    station.sync()
     station.wait(3.0)
     outcomes = station.ask(policies_after(1, wait_s))
     for now in (deadline - 0.1, deadline + timer_delay):
@@ -388,7 +390,7 @@ def test_expired_stale_read_does_not_hold_up_later_ones() -> None:
 
 
 @pytest.mark.parametrize("has_snapshot", [False, True])
-def test_blocking_queries_wait_only_for_the_snapshot(has_snapshot: bool) -> None:
+def test_blocking_query_is_served_from_a_snapshot_but_not_from_the_empty_state(has_snapshot: bool) -> None:
     station = follower_of_b(snapshot_threshold_entries=2)
     feed(station, commit=2)
     if has_snapshot:
@@ -397,6 +399,6 @@ def test_blocking_queries_wait_only_for_the_snapshot(has_snapshot: bool) -> None
     station.start(turn=False)
     outcomes: list[Outcome] = []
     station.node.request(policies_after(0), outcomes.append)
-    assert len(outcomes) == (0 if has_snapshot else 1)
+    assert outcomes == []
     station.turn()
-    assert [outcome.kind for outcome in outcomes] == [OK]
+    assert [outcome.kind for outcome in outcomes] == ([OK] if has_snapshot else [])

@@ -167,9 +167,9 @@ def test_command_too_large_for_a_message_is_refused(make: Callable[..., Station]
 # reads
 
 
-def test_any_server_serves_a_stale_query_immediately() -> None:
+def test_empty_server_serves_its_membership_immediately_but_not_its_data() -> None:
     station = Station("a", of("a", "b", "c"))
-    assert station.ask(Query(("all",), stale=True)) == [Outcome(OK, ())]
+    assert station.ask(Query(("all",), stale=True)) == []
     assert station.ask(ReadMembership(stale=True))[0].value["leader"] == ""
 
 

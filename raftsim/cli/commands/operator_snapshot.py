@@ -91,14 +91,13 @@ def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> No
 @snapshot.command(
     "restore",
     ("Restore a snapshot", "raftsim operator snapshot restore backup.snap"),
-    ("Restore into a rebuilt cluster", "raftsim operator snapshot restore -min-index=1000000000 backup.snap"),
 )
 @number_option(
     "min-index",
     1,
     help=(
-        "Continue at this index or higher. A rebuilt cluster can't know which indexes were issued after the snapshot "
-        "was saved, so pass a number above all of them."
+        "Continue at this index or higher. You only need this if the leader's clock is wrong, or if another system "
+        "has seen higher indexes."
     ),
 )
 @click.argument("file", metavar="<filename>")
@@ -107,8 +106,8 @@ def restore(client: Client, *, file: str, min_index: int | None) -> None:
     """Restore the cluster state from a snapshot.
 
     The current state is discarded, but the membership doesn't change. The restore is atomic: if it fails or the file is
-    corrupt, the state is left unchanged. Indexes continue above both the cluster's and the snapshot's, and locked
-    variables stay locked.
+    corrupt, the state is left unchanged. Indexes continue above those of this cluster and of the snapshot's cluster,
+    and locked variables stay locked. If the snapshot has no ACL tokens, the cluster keeps its own.
     """
     try:
         archive = Path(file).open("rb")  # noqa: SIM115 - an OSError of the upload has another message

@@ -75,8 +75,8 @@ class RecoveryDialog:
         announce("A forced recovery may lose acknowledged writes", style=Style.WARNING)
         show(
             f"It keeps {survivor.name}'s log up to index {survivor.last_index}, including writes that were never "
-            f"acknowledged. Any later write that only {listed(plan.lost)} stored is lost, and its lock or fencing "
-            "token may be issued again."
+            f"acknowledged. Any later write that only {listed(plan.lost)} stored is lost, and a lock that it "
+            "acquired can get a second holder."
         )
         if plan.outdated:
             show(f"Writes to the earlier history on {listed(plan.outdated)} remain only in the backup.")

@@ -27,6 +27,7 @@ class Identity:
     `history` may be None if it has the cluster's ID. `recovery` is the forced recovery that started the history,
     if this server took part in it. `started` has the initial servers that are known to have run before the first
     election (server/initial_disks.py). If one of them is found without data, it was wiped (server/found_members.py).
+    After a recovery, it has the survivors instead.
     """
 
     cluster_id: str
@@ -91,7 +92,7 @@ def _parse_recovery(document: Any, history: History, path: str) -> Recovery | No
         case None:
             return None
         case {"previous": previous, "term": int(term)}:
-            return Recovery(_parse_history(previous, path), history, term)
+            return Recovery(_parse_history(previous, path), history, term, document.get("renumbers") is True)
     raise StorageError(f"{path}: invalid identity file: expected a recovery with a previous history and a term")
 
 
@@ -108,8 +109,12 @@ def write_identity(directory: Directory, identity: Identity) -> None:
         plain["started"] = dict(identity.started)
     if identity.known_history != History(identity.cluster_id):
         plain |= {"format": FORMAT, "history": asdict(identity.known_history)}
-    if identity.recovery is not None:
-        plain["recovery"] = {"previous": asdict(identity.recovery.previous), "term": identity.recovery.term}
+    if (recovery := identity.recovery) is not None:
+        plain["recovery"] = {
+            "previous": asdict(recovery.previous),
+            "term": recovery.term,
+            "renumbers": recovery.renumbers,
+        }
     publish(directory, IDENTITY_FILE, (json.dumps(plain) + "\n").encode())
 
 

@@ -118,7 +118,9 @@ def replace_members(
             last_log_term=last.term,
             nonce=secrets.randbits(64),
         )
-        identity = replace(stored, server_id=new_id or stored.server_id, history=recovery.history, recovery=recovery)
+        identity = replace(
+            stored, server_id=new_id or stored.server_id, history=recovery.history, recovery=recovery, started=()
+        )
         draft = files.directory(raft / _DRAFT)
         write_identity(draft, identity)
         if files.exists(raft / order):

@@ -33,7 +33,7 @@ class Reads(Promises):
     def _on_start(self, event: Event) -> None:
         restored = event.subject
         if restored.snapshot is None and not any(entry.term for entry in restored.entries):
-            self._applied.pop(event.node, None)  # An empty server looks like a new one.
+            self._applied.pop(event.node, None)  # A wiped server may be behind what its old disk had.
 
     def _on_apply(self, event: Event) -> None:
         index = event.subject[0] if event.kind == APPLY else event.subject.index
@@ -65,7 +65,9 @@ class Reads(Promises):
 
     def _check_stale(self, received: Received) -> None:
         applied, earlier = received.node.applied_index, self._applied.get(received.server, 0)
-        if applied < earlier:
+        if not applied:
+            self._report(STALE_READS, received.server, f"served {_NOUNS[type(received.request)]} from its empty state")
+        elif applied < earlier:
             problem = f"served {_NOUNS[type(received.request)]} from its state at index {applied}"
             self._report(STALE_READS, received.server, f"{problem}, but had applied index {earlier} before its restart")
 

@@ -23,7 +23,7 @@ from raftsim.server.pending_requests import (
     WATCHING,
     Job,
 )
-from raftsim.server.requests import BUSY, OK, STOPPED, Command, Outcome, Query, TransferLeadership
+from raftsim.server.requests import BUSY, NOT_CAUGHT_UP, OK, STOPPED, Command, Outcome, Query, TransferLeadership
 from raftsim.sim.world import World
 from raftsim.storm.promises.check_names import PROMPT_RESPONSES, WATCHES
 from raftsim.storm.promises.received import Promises, Received, Report, quoted_command
@@ -132,7 +132,7 @@ class Waiting(Promises):
             return
         self._known_data.pop(received, None)
         was_waiting = self._watches.pop(received, None) is not None
-        may_fail = outcome.reason == STOPPED or not received.node.layers.is_standard
+        may_fail = outcome.reason in (STOPPED, NOT_CAUGHT_UP) or not received.node.layers.is_standard
         if was_waiting and outcome.kind != OK and not may_fail:
             self._report(WATCHES, received.server, f"ended a waiting blocking query with '{outcome.reason}'")
 

@@ -67,10 +67,10 @@ def test_server_on_an_earlier_release_in_the_same_region_is_accepted() -> None:
     ("plain", "reason"),
     [
         (
-            ("raftsim", 12, 11, "whatever", "comes", "then"),
-            "11 to 12.* 10",
+            ("raftsim", 13, 12, "whatever", "comes", "then"),
+            "12 to 13.* 11",
         ),
-        (("raftsim", 5, "cluster-a", ()), "version 5.*6 to 10"),
+        (("raftsim", 5, "cluster-a", ()), "version 5.*6 to 11"),
         (("raft", 9, 6), "doesn't speak"),
         (("redis", 1, "cluster-a"), "doesn't speak"),
         (("raftsim",), "doesn't speak"),
@@ -92,7 +92,7 @@ def test_adjacent_versions_accept_each_other() -> None:
     info = (*INFOS.to_plain(THEIRS.info), "news")
     newer = ("raftsim", PEER_PROTOCOL + 1, PEER_PROTOCOL, tag, cluster, info, *rest, 0)
     assert accept_hello(msgpack.packb(newer), MINE) == THEIRS
-    with pytest.raises(ProtocolViolation, match=r"10 to 11.* 6"):
+    with pytest.raises(ProtocolViolation, match=r"11 to 12.* 6"):
         accept_hello(msgpack.packb(newer), older)
 
 
@@ -117,7 +117,7 @@ def test_arbitrary_field_never_admits_wrong_peer(value: Any) -> None:
 
 def test_wire_layout_is_stable() -> None:
     hello = replace(MINE, region="global", process="p", nonce=b"x", history=History("h", 3))
-    info = (1, "n1", "n1.global", "127.0.0.1:4647", 2, "dc1", "", 10, "")
-    required = ("raftsim", 10, 6, 1, "cluster-a", info)
+    info = (1, "n1", "n1.global", "127.0.0.1:4647", 2, "dc1", "", 11, "")
+    required = ("raftsim", 11, 6, 1, "cluster-a", info)
     assert payload_of(hello) == msgpack.packb((*required, "global", "p", b"x", (1, "h", 3), False, 0, False, ""))
     assert accept_hello(msgpack.packb(required), THEIRS) == MINE

@@ -30,7 +30,7 @@ RECOVERY = Recovery(History("h0"), History("h1", 1), 7)
                 "incarnation": 1,
                 "started": {"n2": 0},
                 "history": SECOND,
-                "recovery": {"previous": FIRST, "term": 7},
+                "recovery": {"previous": FIRST, "term": 7, "renumbers": True},
             },
         ),
     ],

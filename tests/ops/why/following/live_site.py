@@ -183,11 +183,13 @@ class LiveSite:
         return leader and self.raftsim(f"{command} -address=http://{leader.http_address} {arguments}")
 
     def _write(self) -> int:
-        """Return the write's index, or 0 if it wasn't acknowledged."""
+        """Return the write's index in the log, or 0 if it wasn't acknowledged."""
         path = f"write/{len(self.transcript)}"
         ended = self._on_leader("var put", f"-out=json {path} key=value")
         if ended and ended.code == 0:
-            self._writes[path] = json.loads(ended.out)["ModifyIndex"]
+            index = json.loads(ended.out)["ModifyIndex"]
+            offsets = [status.raft["index_offset"] for status in self.cluster.status() if status.raft]
+            self._writes[path] = index - max(offset for offset in offsets if offset < index)
         return self._writes.get(path, 0)
 
     # Repairing it

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from raftsim.bughunt.agent_swarm.oracle.truth import Truth
 from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, can_elect, logs_by_history
 from raftsim.raft.config import Config
-from raftsim.server.initial_config import is_initial_config
+from raftsim.server.last_write import is_leaders_own
 from raftsim.server.membership_planner import REQUESTED
 
 Write = tuple[int, int, object]  # a committed entry's index, term, and command
@@ -92,5 +92,4 @@ class Losses:
 
 
 def _is_write(data: bytes | Config) -> bool:
-    """Leaders append the initial configuration on their own, and can repeat it without any effect."""
-    return isinstance(data, bytes) and bool(data) and not is_initial_config(data)
+    return isinstance(data, bytes) and bool(data) and not is_leaders_own(data)
