@@ -10,6 +10,7 @@
 - `drills.py`: what a healthy cluster must get through without losing its quorum
 - `degraded.py`: the drill that operates a cluster during a lasting fault
 - `leader_changes.py`: the drill that changes the leader under load
+- `first_server.py`: the drill that wipes the server from which a cluster grew
 - `availability.py`: what a connected majority must do before the repair
 - `excuses.py`: the documented limits that a run meets, some of which switch a check off
 - `cluster_operator.py`: the operator's requests, which bring the membership in line with the deployment

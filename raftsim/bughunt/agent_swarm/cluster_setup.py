@@ -27,6 +27,7 @@ LOCAL: Final = "local"  # raftsim.servers, and raftsim.join for later servers, a
 SERF_PORT: Final = 4648
 SOMETIMES: Final = (False, False, True)
 _SLOW_SYNC_S: Final = 0.05
+_SLOW_LOOKUP_S: Final = 0.3
 _BOOTSTRAP_S: Final = 2.5
 _TUNED_SHARE: Final = 0.5
 _IMPAIRED_SHARE: Final = 0.35
@@ -133,6 +134,10 @@ class Setup:
     @property
     def has_slow_disks(self) -> bool:
         return self.sync_s > _SLOW_SYNC_S
+
+    @property
+    def has_slow_dns(self) -> bool:
+        return self.lookup_s > _SLOW_LOOKUP_S
 
     @property
     def slack_s(self) -> float:

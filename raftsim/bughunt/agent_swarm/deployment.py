@@ -226,7 +226,7 @@ class Deployment:
             self.founders.remove(name)
 
     def prevent_second_bootstrap(self, names: Iterable[str]) -> None:
-        """Prepare servers for a wipe. A sole initial server without a join list would bootstrap another cluster."""
+        """Prepare servers for a wipe. A sole initial server bootstraps again if no member can reach it in time."""
         for name in names:
             if name in self.founders and not self.joins_on_its_own(name):
                 self.facts[excuses.SOLE_FOUNDER] += 1

@@ -13,6 +13,7 @@ from typing import Any, Final
 from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, PROMPT_S, Operator
 from raftsim.bughunt.agent_swarm.degraded import LASTING_FAULTS, degraded
 from raftsim.bughunt.agent_swarm.deployment import ONE
+from raftsim.bughunt.agent_swarm.first_server import wipe_first_server
 from raftsim.bughunt.agent_swarm.idle_clients import lose_power_with_connections
 from raftsim.bughunt.agent_swarm.leader_changes import WAYS, replace_leader
 from raftsim.bughunt.agent_swarm.procedures import (
@@ -108,6 +109,7 @@ async def blackout(operator: Operator) -> None:
 DRILLS.add()(bootstrap)
 DRILLS.add()(advertise_wrong_address)
 DRILLS.add(how=WAYS)(replace_leader)
+DRILLS.add(fault=("crash", "power_off"), down_s=(0.1, 2.0, 4.0, 8.0, 15.0))(wipe_first_server)
 DRILLS.add(
     fault=tuple(LASTING_FAULTS),
     size=(100, 60_000),

@@ -8,6 +8,7 @@ from raftsim.bughunt.mutants.mutant import edit, in_agent_tier, load, mutant, re
 
 SOURCE: Final = "raftsim before 0.4.0"
 JOINING_SOURCE: Final = "raftsim 0.5.0"
+DEFAULTS_SOURCE: Final = "raftsim 0.6.0"
 
 
 @in_agent_tier("rebuilds:client_outlives_rebuild")
@@ -48,6 +49,7 @@ def backup_before_catch_up() -> None:
         "_can_serve",
         lambda reads, _, applied: applied > 0 or reads._raft.snapshot is None,
     )
+    edit(load("server.read_requests:ReadRequests"), "_run_query", ("request.stale and", "False and"))
 
 
 @in_agent_tier("rebuilds:old_server_returns")
@@ -122,7 +124,71 @@ def sole_server_skips_search() -> None:
 
     Wiping the first server of a cluster that has grown therefore creates a second cluster without any data.
     """
-    edit(load("agent.startup"), "decide_startup", ("Action.SEARCH if contacts else ", ""))
+    edit(load("agent.startup"), "decide_startup", ("Action.SEARCH if contacts or settings.wait_s else ", ""))
+
+
+@in_agent_tier("swarm_plans:first_server_wiped")
+@mutant(
+    "B76",
+    "a sole initial server doesn't listen for its cluster",
+    source=DEFAULTS_SOURCE,
+    needs=("wipe", "membership"),
+    failed_check="single bootstrap",
+)
+def sole_server_doesnt_listen() -> None:
+    """An empty server with `bootstrap_expect = 1` and no join list bootstraps before its cluster's members can dial it.
+
+    It then acknowledges writes in a second cluster, and denies that the earlier ones exist.
+    """
+    edit(load("agent.startup"), "decide_startup", (" or settings.wait_s", ""))
+
+
+@in_agent_tier("swarm_plans:recovery_after_writes")
+@mutant(
+    "B75",
+    "a recovery reissues indexes",
+    source=DEFAULTS_SOURCE,
+    needs=("wipe", "peers.json"),
+    failed_check="fresh indexes",
+)
+def recovery_reuses_indexes() -> None:
+    """A cluster that's recovered with peers.json continues at the survivor's last index.
+
+    It issues the fencing tokens of the lost writes again, and a check-and-set can match a value that it never read.
+    """
+    replace(load("server.fresh_indexes:FreshIndexes"), "is_due", lambda _: False)
+
+
+@in_agent_tier("swarm_plans:rebuild_from_old_backup")
+@mutant(
+    "B75",
+    "a restore reissues the indexes after its backup",
+    source=DEFAULTS_SOURCE,
+    needs=("wipe",),
+    failed_check="fresh indexes",
+)
+def restore_continues_at_backup() -> None:
+    """A rebuilt cluster continues at its backup's index, although the old cluster issued later ones.
+
+    The next lock holder gets a lower fencing token than an earlier holder.
+    """
+    replace(load("server.fresh_indexes:FreshIndexes"), "precede_restore", lambda *_: None)
+
+
+@in_agent_tier("swarm_plans:leader_removed_under_load")
+@mutant(
+    "B83",
+    "a removed leader keeps the writes that were forwarded to it",
+    source=DEFAULTS_SOURCE,
+    needs=("membership",),
+    failed_check="smooth handover",
+)
+def removed_leader_keeps_writes() -> None:
+    """A leader that removes itself holds new writes for the next leader, which never contacts it.
+
+    The followers that forwarded those writes give up, and report an unknown outcome.
+    """
+    replace(load("server.request_router:RequestRouter"), "_pass_on_waiting", lambda *_: None)
 
 
 @in_agent_tier("rebuilds:replacements_join")

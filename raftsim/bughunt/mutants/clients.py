@@ -37,7 +37,7 @@ def answer_by_index() -> None:
     Source: Raft section 8; openraft 43dd8b6f, libraft#5
     """
     edit(RequestRouter, "applied", ("job.term == entry.term", "True"))
-    replace(RequestRouter, "role_changed", lambda _: None)
+    replace(RequestRouter, "role_changed", lambda *_: None)
 
 
 @mutant("B71", "uncommitted entries grow without limit", needs=("partition",), failed_check="bounded queues")
@@ -150,7 +150,11 @@ def stale_read_rewound() -> None:
 
     Source: dissertation 6.4.1
     """
-    edit(ReadRequests, "_can_serve", ("not self._catch_up.may_be_rewound", "True"))
+    edit(
+        ReadRequests,
+        "_can_serve",
+        ("self._catch_up.is_complete", "isinstance(request, Query) or self._catch_up.is_complete"),
+    )
 
 
 @with_reproducer(promises.peers_listed)

@@ -16,7 +16,7 @@ SEEDS = 40
 STORM_S = 10.0
 FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't find the mutant
     ("vote-forgotten", {"one vote per term"}, 0),
-    ("any-log-gets-the-vote", {"up-to-date votes"}, 0),
+    ("any-log-gets-the-vote", {"up-to-date votes", "election rules"}, 0),
     ("half-of-the-votes", {"voters only"}, 0),
     ("promise-before-sync", {"durable before send"}, 0),
     ("commit-prior-term", {"commit quorum"}, 0),

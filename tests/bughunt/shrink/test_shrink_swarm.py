@@ -19,7 +19,7 @@ from raftsim.bughunt.sweep.seed_result import FAILED, PASS
 from raftsim.bughunt.sweep.subjects import EXCEPTION, Swarm
 from raftsim.cli.main import main
 
-FIRST_SEEDS = {"no-opening-entry": 2, "retry-applied-twice": 11}  # Earlier failures are slower to shrink.
+FIRST_SEEDS = {"no-opening-entry": 4, "retry-applied-twice": 11}  # Earlier failures are slower to shrink.
 
 
 def first_failure(swarm, check=None):

@@ -8,6 +8,7 @@ from typing import Final
 import msgpack
 
 from raftsim.bughunt.agent_swarm.oracle import results
+from raftsim.bughunt.agent_swarm.oracle.index_audit import check_fresh
 from raftsim.bughunt.agent_swarm.oracle.ledger import Version
 from raftsim.bughunt.agent_swarm.oracle.replay import Key, describe, lock_of, without
 from raftsim.bughunt.agent_swarm.oracle.truth import Call, Truth
@@ -157,7 +158,11 @@ class Audit:
             if restore.outcome != REFUSED and self._can_explain(restore, restore.call, version)
         }
         if matching := [restore for restore, problem in problems.items() if not problem]:
-            self._effects[min(matching, key=lambda restore: restore.settled_at)].append(version)
+            restore = min(matching, key=lambda restore: restore.settled_at)
+            self._effects[restore].append(version)
+            source = self._truth.ledgers.get(restore.meta.history_id, version.ledger)
+            if source is not version.ledger and not version.is_inherited:
+                check_fresh(self._truth, version, source)
         elif problems:
             restore, problem = problems.popitem()
             self._fail(results.RESTORES, version, f"applied {restore.call}, but {problem}")
@@ -171,8 +176,13 @@ class Audit:
         min_index = max(version.previous.visible_index + 1, restore.meta.index + 1, restore.min_index)
         if index < min_index:
             return f"its index is {index} instead of at least {min_index}, so fencing tokens can repeat"
-        if version.state.secrets != restore.state.secrets:
-            return "the ACL tokens differ from the archive's"
+        # A bootstrap during the restore is discarded like any other write.
+        kept = [
+            old.state.secrets
+            for old in version.ledger.versions[version.ledger.at(restore.call.sent_at).index : version.index]
+        ]
+        if version.state.secrets not in ([restore.state.secrets] if restore.state.secrets else kept):
+            return f"the ACL tokens differ from the {'archive' if restore.state.secrets else 'cluster'}'s"
         locked = {key: without(old, "Items") for key, old in version.previous.state.variables.items() if lock_of(old)}
         sources = {**locked, **restore.state.variables}
         for key in sorted({*sources, *version.state.variables}):

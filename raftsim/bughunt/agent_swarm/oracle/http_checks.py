@@ -125,7 +125,8 @@ def _check_access(truth: Truth, reply: Reply) -> None:
 
     if reply.status == 403:
         truth.results.count("access denied")
-        if all(validities(local_call)):
+        was_empty = not oldest and not all(view.applied_index for view in truth.local_views(reply.call))
+        if all(validities(local_call)) and not (was_empty and _works_during_outage(reply)):
             truth.fail(ACCESS, reply.call, "was denied, although its token was valid")
     elif _reveals_data(reply):
         call = local_call if reply.path.startswith(_LOCAL) else reply.call
@@ -133,10 +134,14 @@ def _check_access(truth: Truth, reply: Reply) -> None:
             truth.fail(ACCESS, reply.call, f"was served without a valid token: {reply}")
 
 
+def _works_during_outage(reply: Reply) -> bool:
+    is_stale_configuration = reply.call.stale and reply.path == "/v1/operator/raft/configuration"
+    return is_stale_configuration or reply.path in ("/v1/agent/self", "/v1/agent/members")
+
+
 def _may_trust_log(truth: Truth, reply: Reply) -> bool:
     """Return whether a server without a leader may have accepted a token whose creation isn't committed."""
-    is_stale_configuration = reply.call.stale and reply.path == "/v1/operator/raft/configuration"
-    if not reply.token or not (is_stale_configuration or reply.path in ("/v1/agent/self", "/v1/agent/members")):
+    if not reply.token or not _works_during_outage(reply):
         return False
     had_no_leader = any(view.leader is None for view in truth.local_views(reply.call))
     return had_no_leader and any(run.has_uncommitted(reply.token.encode()) for run in truth.receivers(reply.call))

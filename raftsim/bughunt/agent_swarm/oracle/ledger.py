@@ -11,7 +11,7 @@ from typing import Any
 
 from raftsim.bughunt.agent_swarm.oracle.replay import Document, Key, Replay, State
 from raftsim.raft.config import Config
-from raftsim.raft.log import NOOP, Entry
+from raftsim.raft.log import COMMAND, NOOP, Entry
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -28,7 +28,7 @@ class Version:
     config_index: int = 0
     result: Any = None
     changed_key: Key | None = None
-    is_restore: bool = False
+    replaces_state: bool = False
 
     @property
     def previous(self) -> Version:
@@ -38,6 +38,15 @@ class Version:
     def is_inherited(self) -> bool:
         """Whether the entry was on a survivor's disk. It may not have been committed before the recovery."""
         return self.entry.term not in self.ledger.terms
+
+    @property
+    def is_command(self) -> bool:
+        return self.entry.kind == COMMAND
+
+    @property
+    def is_restore(self) -> bool:
+        """A recovery's command also replaces the state, but only with new indexes."""
+        return self.replaces_state and not self.is_command
 
     def get(self, key: Key) -> Document:
         """Return a variable, or {} if it doesn't exist."""
@@ -92,6 +101,6 @@ class Ledger:
             config_index=config_index,
             result=result,
             changed_key=replay.changed_key,
-            is_restore=replay.was_replaced,
+            replaces_state=replay.was_replaced,
         )
         self.versions.append(version)

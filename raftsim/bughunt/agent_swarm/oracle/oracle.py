@@ -11,6 +11,7 @@ from raftsim.agent_sim.process import Process
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.bughunt.agent_swarm.oracle.audit import Audit
 from raftsim.bughunt.agent_swarm.oracle.http_api import HttpApi
+from raftsim.bughunt.agent_swarm.oracle.index_audit import audit_recoveries
 from raftsim.bughunt.agent_swarm.oracle.membership_audit import audit_membership
 from raftsim.bughunt.agent_swarm.oracle.reply import Reply
 from raftsim.bughunt.agent_swarm.oracle.results import FACTS
@@ -84,6 +85,7 @@ class Oracle:
     def check(self) -> Violation | None:
         """Return the run's earliest violation, if any. Call this once, at the end."""
         Audit(self.truth, self.requested).run()
+        audit_recoveries(self.truth)
         audit_membership(self.truth, self.requested.changes)
         return self.truth.results.violation
 

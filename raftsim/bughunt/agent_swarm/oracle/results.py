@@ -32,6 +32,9 @@ BACKUPS: Final = "exact backups"
 # A restore installs the entire archive at one index, keeps locks as documented, and never lowers indexes or fencing
 # tokens. A refused restore changes nothing.
 RESTORES: Final = "exact restores"
+# After a recovery or a restore from another history, indexes are above all that any history had committed, and below
+# 2**53. The first part depends on the leaders' clocks, so it isn't checked once a clock has had a fault.
+FRESH_INDEXES: Final = "fresh indexes"
 # Watches and event streams report committed changes in order. Streams have no undocumented gaps, and blocking queries
 # don't return early.
 WATCHES: Final = check_names.WATCHES
@@ -85,6 +88,7 @@ FACTS: Final = (
     "transfer checked",
     "backup checked",
     "restore checked",
+    "fresh indexes checked",
     "forwarded write",
     *excuses.FACTS,
 )

@@ -61,7 +61,8 @@ class Truth:
         self.dead_after_s = NodeSettings().dead_after_s
         self.deliveries = Deliveries()
         self._hosts: dict[str, str] = {}  # by server ID
-        self._empty = self.latest = Ledger("").latest  # `latest` is the last version that any history committed.
+        self.latest = Ledger("").latest  # the last version that any history committed
+        self.had_clock_fault = False
         self._has_bootstrapped = False
         self._emptied_hosts: set[str] = set()
         self._fastest_clock = 1.0
@@ -103,6 +104,7 @@ class Truth:
             self.faulty_disks.add(arguments[0])
         elif name == "clock":
             _, rate, jump_s = arguments
+            self.had_clock_fault = True
             self._fastest_clock = max(self._fastest_clock, float(rate))
             self._clock_jumps_s += abs(float(jump_s))
 
@@ -215,9 +217,7 @@ class Truth:
         applied_index = min(view.applied_index for view in self.local_views(call))
         for ledger in self.histories(call):
             for ancestor in ledger.lineage():
-                yield from reversed(ancestor.versions[applied_index:])
-        if not applied_index:
-            yield self._empty
+                yield from reversed(ancestor.versions[max(1, applied_index) :])
 
     def find(self, call: Call, matches: Callable[[Version], object]) -> Version | None:
         return next(filter(matches, self.versions(call)), None)

@@ -204,13 +204,15 @@ class StreamReader(Watcher):
         versions = version.ledger.versions
         if self._last is not None:
             between = versions[self._last.index + 1 : version.index]
-            return next((other for other in between if other.is_restore or _stream_line(other)), None)
+            return next((other for other in between if other.replaces_state or _stream_line(other)), None)
         # A new stream starts with what the server has, which is nothing from before its last snapshot or restore.
         snapshot_index = 0 if self._index else max(run.restored_index for run in self.truth.receivers(call))
         for other in reversed(versions[snapshot_index + 1 : version.index]):
-            if other.visible_index < max(self._index, self._gap_index + 1) or (other.is_restore and not self._index):
+            if other.visible_index < max(self._index, self._gap_index + 1) or (
+                other.replaces_state and not self._index
+            ):
                 break
-            if other.is_restore or _stream_line(other):
+            if other.replaces_state or _stream_line(other):
                 return other
         return None
 

@@ -49,3 +49,20 @@ def stall_during_disk_replacement(seed: int) -> None:
 
 def guest_without_a_token(seed: int) -> None:
     _run(seed, 3, (0, "user", {"kind": "guest", "seed": seed, "interval_s": 0.05}), acl=True, servers=1)
+
+
+def first_server_wiped(seed: int) -> None:
+    _run(seed, 2, bootstrap="by_hand", drill={"action": "wipe_first_server", "fault": "crash", "down_s": 2.0})
+
+
+def recovery_after_writes(seed: int) -> None:
+    _run(seed, 4, (2, "load_data", {"count": 2, "size": 500}), (2.5, "recover", {"survivors": 1, "one_voter": True}))
+
+
+def rebuild_from_old_backup(seed: int) -> None:
+    writes = {"count": 12, "size": 500}
+    _run(seed, 7, (2, "back_up", {}), (2.5, "load_data", writes), (3, "rebuild", {"fresh_backup": False}))
+
+
+def leader_removed_under_load(seed: int) -> None:
+    _run(seed, 2, delay_s=0.01, drill={"action": "replace_leader", "how": "remove"})

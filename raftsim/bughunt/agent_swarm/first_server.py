@@ -1,0 +1,40 @@
+"""The drill that wipes the server from which a cluster grew. Its settings would let it bootstrap alone again."""
+
+from __future__ import annotations
+
+import asyncio
+
+from raftsim.bughunt.agent_swarm.cluster_operator import Operator
+from raftsim.bughunt.agent_swarm.oracle.results import BOOTSTRAP
+from raftsim.bughunt.agent_swarm.procedures import bootstrap, start_servers
+from raftsim.bughunt.agent_swarm.stored_logs import logs_by_history
+
+
+async def wipe_first_server(operator: Operator, fault: str, down_s: float) -> None:
+    deployment, world = operator.deployment, operator.world
+    first, *others = deployment.members
+    if len(others) < 2:
+        return
+    deployment.members[:] = [first]
+    await bootstrap(operator)
+    deployment.members += others
+    deployment.publish_names()
+    await start_servers(operator, others)
+    await operator.until(operator.reconcile)
+
+    if deployment.setup.has_slow_dns:
+        deployment.prevent_second_bootstrap([first])  # The members can't dial it in time.
+    if fault == "crash":
+        world.crash(first)
+    else:
+        world.power_off(first)
+    deployment.take_disk(first)
+    await asyncio.sleep(down_s)
+    deployment.start(first)
+
+    async def find_problem() -> str:
+        if len(logs_by_history(world, deployment.members)) > 1:
+            operator.fail(BOOTSTRAP, f"{first} bootstrapped a second cluster, although its own was up and reachable")
+        return "" if world.leader() and logs_by_history(world, [first]) else f"{first} hasn't found its cluster"
+
+    await operator.until(find_problem)
