@@ -184,6 +184,8 @@ class DiscoveryPort:
         except NoResponse:
             # A server drops its pending queries when it finishes discovery, so one drop isn't a rejection.
             response = await request_discovery(address, request, self._tls, self._key, self._dialer)
+        if indirect and self._discovery.recognizes(response.view):
+            return await self.query(address)
         is_uninvited = response.is_stranger or (indirect and not response.view.cluster_id)
         if is_uninvited and not self._discovery.is_invited_by(response.view):
             self.update(partial(self._discovery.not_invited, response.view, address))

@@ -132,6 +132,25 @@ def test_server_does_not_bootstrap_with_a_stranger_that_it_dialed_before_it_was_
         wait_for(world, lambda: cluster_id(world, "n1") == cluster_id(world, "n3") != "", 5)
 
 
+@pytest.mark.parametrize("protocol", [2, 3])
+@pytest.mark.parametrize("expect", [1, 2], ids=["running", "bootstrapping"])
+def test_bootstrap_ignores_a_stranger_at_the_address_of_a_server_that_moved(protocol, expect):
+    with AgentWorld(config={**CONFIG, "server.raft_protocol": protocol}, down=NAMES) as world:
+        for name in NAMES:
+            world.configure(name, {RETRY_JOIN: [world.rpc_address("n1")]})
+        world.restart("n1")
+        world.restart("n2")
+        wait_for_output(world, "n1", "found 2 of 3 servers")
+        vacated = world.servers["n2"].ip
+        world.move("n2")
+        world.add_outsider("stranger", {"server.bootstrap_expect": expect}, vacated)
+        world.run(8)
+        world.restart("n2")
+        world.restart("n3")
+        settle(world)
+        assert peers(world, "n1") == sorted(map(world.rpc_address, NAMES))
+
+
 @pytest.mark.parametrize("region", ["global", "west"])
 def test_greeting_for_another_region_does_not_capture_the_next_server_at_its_address(region):
     with AgentWorld(config=CONFIG) as world:

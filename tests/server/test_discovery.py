@@ -593,10 +593,14 @@ def test_load_balancer_is_tried_again_after_it_led_to_no_cluster(reached: str) -
     assert server.to_try == ["balancer:1"]
 
 
-def test_server_that_an_introduced_one_has_met_needs_no_invitation() -> None:
+def test_only_an_introduced_server_and_those_that_have_met_it_are_recognized() -> None:
     server = Discovery(info("a"), 3, [])
     server.receive_view(DiscoveryView(info("b"), met=("b:1", "c:1")))
-    assert [server.needs_invitation(address) for address in ("b:1", "c:1", "d:1")] == [False, False, True]
+    assert server.recognizes(DiscoveryView(info("b"), met=("b:1",)))
+    assert server.recognizes(member("b", LED))
+    assert server.recognizes(DiscoveryView(info("c"), met=("b:1", "c:1")))
+    assert not server.recognizes(DiscoveryView(info("c"), met=("c:1",)))
+    assert not server.recognizes(DiscoveryView(replace(info("b"), name="stranger"), met=("b:1",)))
 
 
 def test_member_behind_another_address_only_invites_to_its_own_cluster() -> None:

@@ -31,9 +31,9 @@ class DiscoveryRequest:
     If `joins` is set, the receiver also adds the sender to its cluster. See `cluster_key.py` for `nonce`.
     `removal` is None if an operator asked for the join. Otherwise, it's from the sender's last answer, or 0.
 
-    `indirect` means that the sender only knows the receiver's address from a configuration, a dial, or its list of
-    other regions, so a stranger may have it by now. A server without a cluster treats an indirect request from a member
-    in its own region like a dial (`server/discovery.py`).
+    `indirect` means that the sender only knows the receiver's address from a configuration, a dial, an earlier
+    meeting, or its list of other regions, so a stranger may have it by now. A server without a cluster treats an
+    indirect request from a member in its own region like a dial (`server/discovery.py`).
     """
 
     view: DiscoveryView
