@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from io import StringIO
 from typing import Final, NamedTuple
 
+from raftsim.base.redaction import without_secrets
 from raftsim.bughunt.sweep.seed_result import masked
 from raftsim.grader.results.recording import OWN_NOTE
 from raftsim.grader.simulating.run import Run
@@ -32,22 +33,26 @@ class LogLine(NamedTuple):
 
 
 class ServerLogs(StringIO):
-    """A stream for the output of `run`, which keeps the most recent `lines`."""
+    """A stream for the output of `run`, which keeps the most recent lines."""
 
     def __init__(self, run: Run) -> None:
         super().__init__()
-        self.lines: deque[LogLine] = deque(maxlen=MAX_LOG_LINES)
+        self._lines: deque[LogLine] = deque(maxlen=MAX_LOG_LINES)
         self._run = run
         self._is_mid_line = False
 
     def write(self, text: str) -> int:
         for part in text.splitlines(keepends=True):
             line = LogLine(self._run.world.now, self._run.cluster.running_server, "")
-            if self._is_mid_line and self.lines[-1].server == line.server:
-                line = self.lines.pop()
-            self.lines.append(line._replace(text=(line.text + part.rstrip("\r\n"))[:MAX_LOG_LINE_LENGTH]))
+            if self._is_mid_line and self._lines[-1].server == line.server:
+                line = self._lines.pop()
+            self._lines.append(line._replace(text=(line.text + part.rstrip("\r\n"))[:MAX_LOG_LINE_LENGTH]))
             self._is_mid_line = not part.endswith("\n")
         return len(text)
+
+    def lines(self) -> tuple[LogLine, ...]:
+        """Return the lines without their secrets, which one `write` may only have had a part of."""
+        return tuple(LogLine(time, server, without_secrets(text)) for time, server, text in self._lines)
 
 
 def pattern_of(text: str) -> str:

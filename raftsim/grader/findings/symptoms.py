@@ -94,7 +94,7 @@ def _simulate(run: Run) -> Observation:
     violation = ending.violation
     if violation is None:
         return Observation(ending)
-    lines = (*logs.lines,)
+    lines = logs.lines()
     if violation.invariant == NoException.name and ending.tracebacks:
         crash = read_crash(ending.tracebacks[-1])
         symptom = Symptom(violation.invariant, Kind.CRASH, _signature(crash.message), crash.function)

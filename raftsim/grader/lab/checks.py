@@ -15,6 +15,7 @@ from pathlib import Path
 from tempfile import TemporaryFile
 from typing import IO, Any, Final, NamedTuple
 
+from raftsim.base.redaction import without_secrets
 from raftsim.grader.lab.server_process import ENVIRONMENT, read_crash
 
 SEED_INTERVAL: Final = 4  # the checks run with every seed that's a multiple of this
@@ -144,7 +145,8 @@ def run_check(command: Sequence[str], check: Check, seed: int) -> CheckRun:
         problem, place = ending[1:] or ("", "")
         return CheckRun(check, ending[0], problem, place, "", events, printed)
     if crash := read_crash(printed, directory):
-        return CheckRun(check, _VIOLATION, crash.cause, "", crash.stacks, events, crash.printed)
+        cause, stacks = without_secrets(crash.cause), without_secrets(crash.stacks)
+        return CheckRun(check, _VIOLATION, cause, "", stacks, events, crash.printed)
     exited = f"the solution exited with code {process.returncode}"
     problem = exited if process.returncode >= 0 else "the solution ran out of CPU time or memory"
     return CheckRun(check, _VIOLATION, problem, "", "", events, printed)

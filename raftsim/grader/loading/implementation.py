@@ -17,6 +17,7 @@ from types import ModuleType
 from typing import Any, Final
 
 from raftsim.base import system
+from raftsim.base.redaction import without_secrets
 from raftsim.grader.loading.call_limit import CALL_S, PACKAGE, CallLimit, CallTooLong
 from raftsim.grader.loading.contract import SNAPSHOT, Node, Raft
 from raftsim.grader.loading.feature_declaration import BadDeclaration, Declaration, declaration_of
@@ -172,7 +173,7 @@ def user_traceback(error: BaseException, file: str) -> str:
     For an external program, return the reason for the failure followed by the program's stderr output.
     """
     if isinstance(error, ProgramFailed):
-        return _encodable(f"{error}\n{error.printed}".rstrip())
+        return _encodable(without_secrets(f"{error}\n{error.printed}".rstrip()))
     frames = traceback.extract_tb(error.__traceback__)
     first = next((position for position, frame in enumerate(frames) if frame.filename == file), len(frames))
     while len(frames) > first + 1 and frames[-1].filename.startswith(PACKAGE):
@@ -181,7 +182,8 @@ def user_traceback(error: BaseException, file: str) -> str:
     if lines:
         lines.insert(0, "Traceback (most recent call last):\n")
     *leading_lines, last = traceback.format_exception_only(error)
-    return _encodable("".join([*lines, *leading_lines, last.removeprefix(f"{type(error).__module__}.")]).rstrip())
+    message = without_secrets("".join([*leading_lines, last.removeprefix(f"{type(error).__module__}.")]))
+    return _encodable("".join([*lines, message]).rstrip())
 
 
 def describe_error(error: BaseException, call: str) -> str:
@@ -189,7 +191,7 @@ def describe_error(error: BaseException, call: str) -> str:
     if isinstance(error, CallTooLong):
         return f"in {call}(): {error}"
     try:
-        message = _encodable(str(error))
+        message = _encodable(without_secrets(str(error)))
     except Exception:  # noqa: BLE001 - the user's exception class can have a faulty __str__
         message = "(no message)"
     return message if isinstance(error, ProgramFailed) else f"{type(error).__name__}: {message}"

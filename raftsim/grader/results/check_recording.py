@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, Final, TextIO
 
 from raftsim import __version__
+from raftsim.base.redaction import without_secrets
 from raftsim.check.violation import Violation
 from raftsim.grader.invariants.rules import LAB_CHECKS
 from raftsim.grader.lab.checks import CheckRun
@@ -65,7 +66,7 @@ def record_check(
         clues=(clue,),
         missing=None,
         event=len(trace_events),
-        printed=() if output else (*run.printed.expandtabs(4).splitlines()[-LAST_PRINTED:],),
+        printed=() if output else (*map(without_secrets, run.printed.expandtabs(4).splitlines()[-LAST_PRINTED:]),),
         delays=(),
     )
 

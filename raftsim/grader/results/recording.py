@@ -9,6 +9,7 @@ from io import StringIO
 from typing import Final, TextIO
 
 from raftsim import __version__
+from raftsim.base.redaction import without_secrets
 from raftsim.check.violation import Violation
 from raftsim.grader.invariants.rules import INDEXES_RISE, invariants
 from raftsim.grader.loading.implementation import Implementation
@@ -102,7 +103,7 @@ def record(
         clues=clues,
         missing=missing_part(run, options, ending.violation) if ending.violation else None,
         event=observer.event or observer.events,
-        printed=() if output else (*printed.last,),
+        printed=() if output else (*map(without_secrets, printed.last),),
         delays=() if output else (*printed.delays,),
         key_events=observer.key_events.select(ending, steps),
     )

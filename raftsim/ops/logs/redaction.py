@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from ipaddress import ip_address
 from typing import Final
 
-from raftsim.ops.logs.reading.secrets import REDACTED, without_secrets
+from raftsim.base.redaction import REDACTED, without_secrets
 from raftsim.ops.logs.reading.timestamps import TIMESTAMP
 
 _WORD: Final = r"[^\W_][\w.-]{0,252}+"
@@ -115,7 +115,7 @@ class Redactor:
                 self.add_name(name)
 
     def redact(self, text: str) -> str:
-        return _TOKEN.sub(self._replacement, without_secrets(text))
+        return _TOKEN.sub(self._replacement, without_secrets(text, strict=True))
 
     def _replacement(self, match: re.Match[str]) -> str:
         text = match[0]

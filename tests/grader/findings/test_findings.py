@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import json
 from contextlib import redirect_stdout
 from io import StringIO
@@ -155,3 +156,17 @@ def test_dask_cluster_reports_the_same_findings(tmp_path, capsys) -> None:
     assert main(arguments) == 1
     expected = json.loads(capsys.readouterr().out)
     assert call_with_dask(result_on, arguments) == (1, expected)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("call", ["print", "raise ValueError"])
+def test_findings_have_no_secret_from_a_log_or_an_error(
+    call: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file, directory = tmp_path / "buggy.py", tmp_path / "findings"
+    file.write_text(ON_EVERY_TIMEOUT.format(f'{call}("token=7 with token=hvs." + "Ab" * 12)'))
+    assert main(["test", str(file), "-servers=1", "-keep-going", "-seeds=1", "-json", f"-dir={directory}"]) == 1
+    assert "token=7 with token=REDACTED" in (directory / "seed-0.md").read_text()
+    assert "AbAb" not in capsys.readouterr().out
+    for path in directory.iterdir():
+        assert b"AbAb" not in (gzip.decompress(path.read_bytes()) if path.suffix == ".gz" else path.read_bytes()), path

@@ -23,6 +23,7 @@ IDENTIFYING = [
     'failed to start job "acme" for jane@acme.com',
     'failed: token=acme secret_id="acmeid" password: acme77 X-Vault-Token: hvs.acmeACMEacmeACMEacmeACME',
     "failed: Authorization: Bearer acmeacme",
+    "failed: token=77 secret: 7777 password: 48157723 token: 9081772635 password=x&acme",
     "bad key acmeAcmeacmeacme/acme+acmeacmeacmeacmeacmea=",
     'Put "https://root:acme@acme.example.com:8200/v1/acme/encrypt/acmekey?ns=acme": EOF',
     "User: arn:aws:sts::777777777777:assumed-role/acme/i-077 is not authorized",

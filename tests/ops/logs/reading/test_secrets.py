@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.base.redaction import without_secrets
 from raftsim.cli.main import main
-from raftsim.ops.logs.reading.secrets import without_secrets
 
 # Every secret contains "acce55".
 UUID = "acce5500-1111-2222-3333-444455556666"
@@ -38,6 +38,21 @@ SECRETS = [
     "git clone failed for ghp_acce55abcdefghijklmnopqrstuvwxyz",
     "server --token acce55",
     "bad key Acce55abcdefghijklmnopqrstuvwxyzABCDEFGHIJK=",
+    'password = "acce55"',
+    'config token = "acce55"',
+    'tokens { agent = "' + UUID + '" }',
+    f'initial_management = "{UUID}"',
+    f"GET /ui/?ott={UUID}",
+    f"GET /v1/acl/info/{UUID}",
+    f"GET /v1/kv/a%3Ftoken%3D{UUID}",
+    f"ACL token not found: {UUID}",
+    "etcdctl --user root:acce55",
+    "login={User:root Password:acce55}",
+    "password=Tr0ub&acce55",
+    "password=it's4acce55",
+    "password=Xy]acce55,acce55",
+    'password="a\\"acce55"',
+    "secret: key1:acce55",
 ]
 
 
@@ -70,7 +85,16 @@ def test_no_output_has_the_secret(text: str, tmp_path: Path, capsys: pytest.Capt
         "failed to renew token: x509: certificate signed by unknown authority",
         "failed to look up token: 403 Permission denied",
         "failed to create token: 10.0.0.1:8200 is sealed",
+        "failed to renew token: EOF",
+        "failed to renew token: lease is not renewable",
+        "failed to renew token: rpc error: ACL not found",
+        'failed to read secret: Get "https://vault:8200/v1/auth/token": dial tcp: i/o timeout',
+        "open /etc/rancher/node/password: permission denied",
         "ACL token not found",
+        f"blocked by ACLs: accessorID={UUID} node={UUID}",
+        "acquired the lock: token=7, fencing_token=34",
+        "if token == self.token:",
+        "user=system:node:n1 ran docker --user 1000:1000",
         "missing Bearer token",
         'encrypt=true token="" secret=<nil> peer-key=/etc/etcd/peer.key',
         f"failed to contact: server-id={UUID} peer=nomad-s.us-east-1-production-cluster:4647",
@@ -79,3 +103,27 @@ def test_no_output_has_the_secret(text: str, tmp_path: Path, capsys: pytest.Capt
 )
 def test_details_of_an_error_are_kept(text: str) -> None:
     assert without_secrets(text) == text
+
+
+@pytest.mark.parametrize(
+    ("label", "secret"),
+    [
+        ("password: ", "correcthorse"),
+        ("password: ", "4815"),
+        ("password: ", "ab12c"),
+        ("token: ", "9081726354"),
+        ("Root Token: ", "myroot"),
+    ],
+)
+def test_word_or_number_after_a_label_is_replaced(label: str, secret: str) -> None:
+    for rest in ("", " user=root"):
+        assert without_secrets(f"login with {label}{secret}{rest}") == f"login with {label}REDACTED{rest}"
+
+
+def test_token_in_a_field_is_recognized_by_the_rest_of_its_line(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    log = tmp_path / "n1.log"
+    log.write_text(f'2024-03-01T11:02:15.300Z [ERROR] nomad: failed to resolve ACL token: error="{UUID} not found"\n')
+    assert main(["explain", "-json", str(log)]) == 0
+    assert UUID not in capsys.readouterr().out
