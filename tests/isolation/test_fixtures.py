@@ -150,6 +150,37 @@ def test_live_fixture_protects_a_server_on_the_default_port(pytester, monkeypatc
     assert result.stdout.str().count(f"listening on port {port}") == 1
 
 
+WITH_OPEN_CONNECTIONS = """
+import os, socket
+import pytest
+from raftsim.pytest_plugin import default_port
+
+@pytest.fixture(scope="module")
+def connections():
+    with socket.create_server(("127.0.0.1", 0)) as own, socket.create_server(("127.0.0.1", 0)) as other:
+        default_port.RPC_PORT = own.getsockname()[1]
+        with socket.create_connection(own.getsockname()) as to_own:
+            with socket.create_connection(other.getsockname()) as to_other:
+                yield to_own, to_other
+
+@pytest.mark.raftsim(nodes=1, in_process=True)
+def test_own_server_is_unreachable(connections, raftsim_cluster):
+    to_own, to_other = connections
+    with pytest.raises(OSError):
+        to_own.sendall(b"request")
+    with pytest.raises(ConnectionRefusedError, match="raftsim_cluster"):
+        socket.create_connection(("127.0.0.1", default_port.RPC_PORT))
+    to_other.sendall(b"request")
+    assert "NOMAD_ADDR" not in os.environ
+"""
+
+
+def test_live_fixture_ends_and_rejects_connections_to_the_default_rpc_port(pytester: pytest.Pytester) -> None:
+    pytester.makeconftest(DEFAULT_PORT.format(port=0))
+    pytester.makepyfile(WITH_OPEN_CONNECTIONS)
+    pytester.runpytest_subprocess("--disable-plugin-autoload", "-p", "raftsim.pytest_plugin").assert_outcomes(passed=1)
+
+
 ON_NOMAD = """
 import os
 import pytest
