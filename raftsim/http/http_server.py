@@ -68,6 +68,7 @@ class HttpServer:
     ) -> None:
         self.port = port  # if 0, start() replaces it with the actual port
         self._hosts = [hosts] if isinstance(hosts, str) else hosts
+        self._is_wildcard = not {"0.0.0.0", "::"}.isdisjoint(self._hosts)
         self._acceptor = acceptor or Acceptor()
         self._files = self._acceptor.budget.http
         self._limits = limits or HttpLimits()
@@ -190,7 +191,8 @@ class HttpServer:
     def _reject_cross_origin(self, headers: Mapping[str, str], connection: ClientConnection) -> None:
         """Raise HttpError if the request comes from a web page whose origin isn't allowed to use this server."""
         allowed = self._agent.api_settings.allowed_origin
-        if error := refusal(headers, connection.local_address, self.port, self._names, allowed, tls=bool(self._tls)):
+        address, tls = connection.local_address, bool(self._tls)
+        if error := refusal(headers, address, self.port, self._names, allowed, tls=tls, is_wildcard=self._is_wildcard):
             raise HttpError(403, error)
 
     def _tick_and_reschedule(self) -> None:

@@ -5,7 +5,7 @@ page's site in the `Origin` header. It omits that header for same-origin reads, 
 this machine (DNS rebinding). In that case, the `Host` header contains the site's name.
 
 Other programs don't send `Origin`, and they set `Host` to whatever name their user specified. That's how they reach a
-server on another machine, so an unknown name only reveals a page on a loopback connection, or if a browser sent it.
+server on another machine, so an unknown name only reveals a page on a loopback listener, or if a browser sent it.
 """
 
 from __future__ import annotations
@@ -27,18 +27,28 @@ _OTHER_SITES: Final = ("cross-site", "same-site")  # values of Sec-Fetch-Site. A
 
 
 def refusal(
-    headers: Mapping[str, str], local_address: str, port: int, names: tuple[str, ...], allowed: str, *, tls: bool
+    headers: Mapping[str, str],
+    local_address: str,
+    port: int,
+    names: tuple[str, ...],
+    allowed: str,
+    *,
+    tls: bool,
+    is_wildcard: bool,
 ) -> str:
     """Return the error for a request that comes from another site, or "" if the server may respond.
 
-    `local_address` is the server's IP address on this connection. See `foreign_header` for the other arguments.
+    `local_address` is the server's IP address on this connection. With `is_wildcard`, the server listens on every
+    address. See `foreign_header` for the other arguments.
     """
     if allowed == ANY:
         return ""
     host, origin = headers.get("Host", ""), headers.get("Origin", "")
     # With TLS, the client has checked the name against this server's certificate.
     if header := foreign_header(host, origin, port, names, allowed, any_host=tls):
-        if not (_is_loopback(local_address) or _is_browser(headers)):
+        # A page doesn't have to guess a loopback address, so a disguised browser is rejected there too.
+        is_suspect = _is_loopback(local_address) and (not is_wildcard or _may_be_browser(headers))
+        if not (is_suspect or _is_browser(headers)):
             return ""
         site = f'"{origin or f"http://{host}"}"'
     elif not origin and headers.get("Sec-Fetch-Site") in _OTHER_SITES and headers.get("Sec-Fetch-Dest") != "document":
@@ -95,6 +105,14 @@ def _is_browser(headers: Mapping[str, str]) -> bool:
         or "Sec-Fetch-Site" in headers
         or ("Gecko" in headers.get("User-Agent", "") and "Accept-Language" in headers)
     )
+
+
+def _may_be_browser(headers: Mapping[str, str]) -> bool:
+    """Return whether this could be a read over plain HTTP from a browser that lets a page replace `User-Agent`.
+
+    A page can neither remove `Accept-Language` nor add `Sec-Fetch-Mode`.
+    """
+    return "Accept-Language" in headers and "Sec-Fetch-Mode" not in headers
 
 
 def _is_loopback(name: str) -> bool:

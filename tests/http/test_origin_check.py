@@ -33,16 +33,39 @@ BROWSERS = {
 
 
 def check(
-    headers: dict[str, str], address: str, *, names: tuple[str, ...] = (), allowed: str = "", tls: bool = False
+    headers: dict[str, str],
+    address: str,
+    *,
+    names: tuple[str, ...] = (),
+    allowed: str = "",
+    tls: bool = False,
+    is_wildcard: bool = False,
 ) -> str:
-    return refusal(headers, address, 4646, names, allowed, tls=tls)
+    return refusal(headers, address, 4646, names, allowed, tls=tls, is_wildcard=is_wildcard)
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
-def test_program_can_use_any_name_except_on_loopback(program: str) -> None:
+def test_program_can_use_any_name_except_on_a_loopback_listener(program: str) -> None:
     headers = UNKNOWN | PROGRAMS[program]
     assert not any(check(headers, address) for address in OTHERS)
     assert all(check(headers, address) for address in LOOPBACKS)
+
+
+@pytest.mark.parametrize("address", LOOPBACKS)
+def test_wildcard_listener_only_rejects_possible_browsers_on_loopback(address: str) -> None:
+    clients = PROGRAMS | BROWSERS | {"disguised read": {"User-Agent": "curl", "Accept-Language": ""}}
+    rejected = {name for name, headers in clients.items() if check(UNKNOWN | headers, address, is_wildcard=True)}
+    assert rejected == {*BROWSERS, "disguised read", "qt"}
+
+
+async def test_server_on_every_address_accepts_a_name_that_resolves_to_loopback(agent: FakeAgent) -> None:
+    server = HttpServer(agent, "0.0.0.0", 0)
+    await server.start()
+    try:
+        reply = await exchange(server.port, "GET /v1/unknown", headers=["Host: box.corp.example"])
+    finally:
+        await server.stop()
+    assert reply.status == "HTTP/1.1 404 Not Found"
 
 
 @pytest.mark.parametrize("address", LOOPBACKS + OTHERS)
