@@ -131,6 +131,15 @@ class WithAcl:
         return merged
 
     def _query_one(self, query: tuple[Any, ...]) -> Any:
+        # Lists are merged with these two. Waking a list ends its wait if any variable has changed, so they report
+        # exactly what they read.
+        match query:
+            case ("acl-access", str(secret_digest)):
+                return {"index": self._access_index(secret_digest)}
+            case ("acl-policies",):
+                self._watches.acl_read(POLICIES)
+                policies = [policy.view() for _, policy in sorted(self._table.policies.items())]
+                return {"policies": policies, "index": max(self._table.policies_index, 1)}
         result = self._query_table(query)
         if result is None:
             return self._machine.query(query)
@@ -142,8 +151,6 @@ class WithAcl:
         match query:
             case ("acl", str(secret_digest)):
                 return self._permissions(secret_digest)
-            case ("acl-access", str(secret_digest)):
-                return {"index": self._access_index(secret_digest)}
             case ("acl-bootstrap",):
                 return {"index": table.bootstrap_index}
             case ("acl-token", str(accessor)):
@@ -167,9 +174,6 @@ class WithAcl:
                     "rules": policy and policy.rules,
                     "index": max(index, 1),
                 }
-            case ("acl-policies",):
-                policies = [policy.view() for _, policy in sorted(table.policies.items())]
-                return {"policies": policies, "index": max(table.policies_index, 1)}
         return None
 
     def snapshot(self) -> Iterator[bytes]:
@@ -212,9 +216,12 @@ class WithAcl:
     def _access_index(self, secret_digest: str) -> int:
         table = self._table
         token = table.tokens.get(self._accessors.get(secret_digest, ""))
+        self._watches.acl_read(TOKENS, secret_digest or ANONYMOUS)
         if token is not None and token.type == MANAGEMENT:  # It has always seen everything, unless it was updated.
             return token.modify_index if token.modify_index > token.create_index else 0
-        return max(table.policies_index, token.modify_index if token else 0)
+        for name in with_roles(token.policies if token else (ANONYMOUS,), table.policies):
+            self._watches.acl_read(POLICIES, name)
+        return max(table.policies_index, token.modify_index if token else 0)  # A deleted policy leaves no other index.
 
     def _permissions(self, secret_digest: str) -> dict[str, Any]:
         table = self._table
@@ -329,9 +336,11 @@ class WithAcl:
             self._listener.replaced()
 
     def _report_token(self, index: int, token: Token, action: str) -> None:
+        self._watches.acl_changed(TOKENS, digest(token.secret))
         self._report(index, TOKENS, action, token.accessor, {**token.view(), "secret": ""})
 
     def _report_policy(self, index: int, policy: Policy, action: str) -> None:
+        self._watches.acl_changed(POLICIES, policy.name)
         if not is_object(policy.name):
             self._report(index, POLICIES, action, policy.name, policy.view())
         for id, role in roles([policy.view()]).items():

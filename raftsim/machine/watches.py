@@ -7,6 +7,7 @@ as a custom state machine's, is woken by every entry. A snapshot or a restore wa
 Invariant: a query's result changes only after it has been woken. A query that reads the table or the ACL layer must
 therefore not depend on other state, unless that state only changes together with what it read. A list or a missing
 variable also reads SHARED_INDEX, which the server omits for queries that don't wait for it (server/read_requests.py).
+The index of a token's access is the one exception. It rises with every policy, but only the token's own wake it.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ Scope = tuple[str, str, str]  # a part of the state: its kind, namespace, and pa
 SHARED_INDEX: Final[Scope] = ("index", "", "")  # the index of the last change to any variable
 _VARIABLE: Final = "variable"
 _PREFIX: Final = "prefix"
-_ACL: Final[Scope] = ("acl", "", "")
+_ACL: Final = "acl"
 _NAMESPACES: Final[Scope] = ("namespaces", "", "")  # which namespaces contain variables
 _UNKNOWN: Final[Scope] = ("unknown", "", "")
 _NEVER: Final = 1 << 64  # exceeds every index
@@ -54,9 +55,10 @@ class Watches:
         if self._reads is not None:
             self._reads.append(SHARED_INDEX)
 
-    def acl_read(self) -> None:
+    def acl_read(self, table: str = "", key: str = "") -> None:
+        """Report a read of one record, of its whole table, or by default, of any ACL state."""
         if self._reads is not None:
-            self._reads.append(_ACL)
+            self._reads.append((_ACL, table, key))
 
     def namespaces_read(self) -> None:
         if self._reads is not None:
@@ -87,8 +89,9 @@ class Watches:
             self._wake_scope((_PREFIX, namespace, path[:length]))
             self._wake_scope((_PREFIX, ANY_NAMESPACE, path[:length]))
 
-    def acl_changed(self) -> None:
-        self._wake_scope(_ACL)
+    def acl_changed(self, table: str = "", key: str = "") -> None:
+        self._wake_scope((_ACL, table, ""))
+        self._wake_scope((_ACL, table, key))
 
     def state_replaced(self) -> None:
         self._wake(list(self._scopes))

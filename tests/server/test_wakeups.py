@@ -103,10 +103,10 @@ def test_restore_evaluates_every_query_and_leaves_it_indexed():
 def test_acl_command_evaluates_only_acl_queries():
     cluster = WatchedCluster()
     cluster.block(("list", "*", ""))
-    cluster.block(("acl-policies",))
+    cluster.block(("acl-tokens",))
     cluster.evaluations.clear()
     cluster.write(delete_policies_command(["absent"]))
-    assert cluster.evaluations == {("acl-policies",): 1}
+    assert cluster.evaluations == {("acl-tokens",): 1}
 
 
 def test_custom_state_machine_is_evaluated_after_every_write():

@@ -63,3 +63,39 @@ def test_blocking_list_uses_current_permissions(servers: SimulatedAclCluster) ->
     servers.policy("reader", READER.replace('"*"', '"app/*"'))
     servers.pass_time(1)
     assert [reply.json for reply in waiting] == [[]]
+
+
+@pytest.mark.parametrize("caller", ["client", "management"])
+@pytest.mark.parametrize("target", ["/v1/vars?prefix=a", "/v1/namespaces?prefix="])
+def test_blocking_list_outlasts_other_tokens_and_policies(
+    servers: SimulatedAclCluster, caller: str, target: str
+) -> None:
+    servers.policy("reader", READER)
+    secret = {"token": servers.token("reader")["SecretID"]} if caller == "client" else {}
+    index = servers.ask("PUT", "/v1/var/a", {"Items": {"k": "old"}}).json["ModifyIndex"]
+    waiting = servers.begin("GET", f"{target}&index={index}", **secret)
+    servers.ask("PUT", "/v1/var/other", {"Items": {"k": "v"}})
+    servers.delete(servers.token("reader"))
+    if "vars" in target:  # Namespaces are stored with the policies.
+        servers.policy("other", READER)
+    servers.pass_time(1)
+    assert waiting == []
+
+
+@pytest.mark.parametrize("change", ["token", "role", "missing policy"])
+def test_blocking_list_ends_when_its_token_may_see_more(servers: SimulatedAclCluster, change: str) -> None:
+    servers.policy("reader", READER)
+    servers.policy("narrow", READER.replace('"*"', '"app/*"'))
+    role = servers.ask("POST", "/v1/acl/role", {"Name": "role", "Policies": [{"Name": "narrow"}]}).json
+    token = servers.token("missing", Roles=[{"ID": role["ID"]}])
+    index = servers.ask("PUT", "/v1/var/a", {"Items": {"k": "v"}}).json["ModifyIndex"]
+    waiting = servers.begin("GET", f"/v1/vars?index={index}", token=token["SecretID"])
+    match change:
+        case "token":
+            servers.ask("PUT", f"/v1/acl/token/{token['AccessorID']}", {**token, "Policies": ["reader"]})
+        case "role":
+            servers.ask("POST", f"/v1/acl/role/{role['ID']}", {**role, "Policies": [{"Name": "reader"}]})
+        case _:
+            servers.policy("missing", READER)
+    servers.pass_time(1)
+    assert [[row["Path"] for row in reply.json] for reply in waiting] == [["a"]]
