@@ -14,7 +14,7 @@ from raftsim.agent_sim.world import AgentWorld
 from raftsim.machine.sessions import Sessions
 from raftsim.machine.variables import Variables
 from raftsim.server import change_events, node
-from tests.agent_sim.steps import FREQUENT_SNAPSHOTS, request
+from tests.agent_sim.steps import FREQUENT_SNAPSHOTS, recover, request
 
 
 def write(world: AgentWorld, count: int = 1) -> list[int]:
@@ -120,6 +120,41 @@ def test_custom_machine_reports_its_snapshot() -> None:
         world.run(5)
         (topic, dropped), *rest = streamed(world, "n1", written[0])
         assert (topic, rest) == ("Gap", [("Variable", index) for index in written if index > dropped])
+
+
+@pytest.mark.parametrize("machine", [{}, {"raftsim.machine": f"{__name__}:custom_machine"}], ids=["default", "custom"])
+@pytest.mark.parametrize("event", ["restart", "restore", "recovery"])
+def test_client_that_resumes_after_its_highest_index_gets_a_gap_at_most_once(
+    event: str, machine: dict[str, str]
+) -> None:
+    def resume() -> list[str]:
+        events = streamed(world, "n1", max(received) + 1)
+        received.extend(index for _, index in events)
+        return [topic for topic, _ in events]
+
+    def restart() -> None:
+        world.crash("n1")
+        world.restart("n1")
+        world.run(5)
+
+    with AgentWorld(1, config=FREQUENT_SNAPSHOTS | machine) as world:
+        received = write(world, 10)
+        for _ in range(20):  # The snapshot ends after the last change.
+            request(world, "n1", "/v1/var/absent", "DELETE")
+        if event == "restart":
+            restart()
+        elif event == "restore":
+            request(world, "n1", "/v1/operator/snapshot", "PUT", request(world, "n1", "/v1/operator/snapshot"))
+        else:
+            recover(world, "n1")
+        world.run(10)
+        # The other two events change every variable's index. A custom snapshot doesn't say when its state changed.
+        assert ("Gap" in resume()) == (event != "restart" or bool(machine))
+        assert "Gap" not in resume()
+        if not machine:
+            restart()
+            assert "Gap" not in resume()
+        assert write(world) == [streamed(world, "n1", max(received) + 1)[0][1]]
 
 
 def custom_machine() -> Sessions:
