@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, Final
 
@@ -39,17 +39,17 @@ class SweepDirectory:
         identity = {"version": __version__, "seeds": [seeds.start, seeds.stop - 1], **subject.identity()}
         self._identity: dict[str, Any] = identity
 
-    def endangered_files(self, *, keeps_results: bool) -> Iterator[tuple[Path, FileKind]]:
-        """Yield the files that the sweep could replace, each with the kind that it would write."""
+    def endangered_files(self, paths: Iterable[Path], *, keeps_results: bool) -> Iterator[tuple[Path, FileKind]]:
+        """Yield the state files and the `paths` that the sweep could write, each with the kind that it would write."""
         if self.path.is_dir():
             yield from ((self.path / name, STATE) for name in (FILE, _TEMPORARY))
-        for seed, path in self._result_names():
+        for seed, path in _seed_results(paths):
             if keeps_results and seed in self._seeds:
                 yield path, SEED_RESULT
 
     def results(self) -> list[Path]:
         """Return the result files that a sweep has written."""
-        return [path for _, path in self._result_names() if SEED_RESULT.is_at(path)]
+        return [path for _, path in _seed_results(self.path.glob("seed-*.json")) if SEED_RESULT.is_at(path)]
 
     def begin(self) -> None:
         """Create the directory, and delete any results from an earlier sweep."""
@@ -90,7 +90,8 @@ class SweepDirectory:
         text = json.dumps(result.plain(), indent=_RESULT_INDENT) + "\n"
         SEED_RESULT.write(self.path / f"seed-{result.seed}.json", text)
 
-    def _result_names(self) -> list[tuple[int, Path]]:
-        """Return the files that are named like a seed's result, in order of their seeds."""
-        matches = ((re.fullmatch(r"seed-(0|[1-9][0-9]*)", path.stem), path) for path in self.path.glob("seed-*.json"))
-        return sorted((int(match[1]), path) for match, path in matches if match)
+
+def _seed_results(paths: Iterable[Path]) -> list[tuple[int, Path]]:
+    """Return the files that are named like a seed's result, in order of their seeds."""
+    matches = ((re.fullmatch(r"seed-(0|[1-9][0-9]*)\.json", path.name), path) for path in paths)
+    return sorted((int(match[1]), path) for match, path in matches if match)

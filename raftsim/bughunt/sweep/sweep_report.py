@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -28,11 +28,10 @@ from raftsim.scenario.run_options import RunOptions
 REPORT_LIMIT: Final = 20  # matches the number of failures that the terminal shows
 
 
-def endangered_reports(file: str, seeds: range) -> Iterator[tuple[Path, FileKind]]:
-    """Yield the existing files that a failure's report could replace, each with the kind that it would write."""
-    index_page = Path(file)
-    pattern = re.compile(rf"{re.escape(index_page.stem)}-seed-(0|[1-9][0-9]*)\.(html|json)")
-    for path in sorted(index_page.parent.glob("*-seed-*")):
+def endangered_reports(file: str, paths: Iterable[Path], seeds: range) -> Iterator[tuple[Path, FileKind]]:
+    """Yield the `paths` that a failure's report could write, each with the kind that it would write."""
+    pattern = re.compile(rf"{re.escape(Path(file).stem)}-seed-(0|[1-9][0-9]*)\.(html|json)")
+    for path in paths:
         if (match := pattern.fullmatch(path.name)) and int(match[1]) in seeds:
             yield path, REPORT_PAGE if match[2] == "html" else REPORT_DATA
 

@@ -53,6 +53,12 @@ class OutputFiles:
         if _is_redirect_target(path):
             raise Failure(f"-{option}: can't write {path}: this command's output is redirected to it", code=BAD_INPUT)
 
+    def paths_in(self, directory: Path) -> list[Path]:
+        """Return a directory's files, including those that have been added but don't exist yet."""
+        planned = (Path(identity) for identity in self._options if isinstance(identity, str))
+        names = (path.name for path in planned if str(path.parent) == os.path.realpath(directory))
+        return sorted({*directory.glob("*"), *map(directory.joinpath, names)})
+
     def add_report(self, file: str | None) -> None:
         """Add the page in `-report`, and its data."""
         if file is None:

@@ -184,9 +184,9 @@ def _check_outputs(
     outputs.add("junit", junit)
     if page:
         outputs.add_report(page)
-        for path, kind in endangered_reports(page, seeds):
+        for path, kind in endangered_reports(page, outputs.paths_in(Path(page).parent), seeds):
             outputs.add_derived("report", path, kind)
-    for path, kind in files.endangered_files(keeps_results=keep != "none"):
+    for path, kind in files.endangered_files(outputs.paths_in(files.path), keeps_results=keep != "none"):
         outputs.add_derived("dir", path, kind)
 
 

@@ -263,7 +263,7 @@ def _check_outputs(inputs: list[str], seeds: range, *, trace: str, junit: str, d
     outputs = OutputFiles(inputs)
     outputs.add("trace", trace)
     outputs.add("junit", junit)
-    for path, kind in endangered_files(Path(directory), seeds) if directory else ():
+    for path, kind in endangered_files(outputs.paths_in(Path(directory)), seeds) if directory else ():
         outputs.add_derived("dir", path, kind)
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
 
@@ -27,9 +27,9 @@ def base_path(directory: Path, seed: int) -> Path:
     return directory / f"seed-{seed}"
 
 
-def endangered_files(directory: Path, seeds: range) -> Iterator[tuple[Path, FileKind]]:
-    """Yield the existing files that a sweep of `seeds` could replace, each with the kind that it would write."""
-    for path in sorted(directory.glob("seed-*")):
+def endangered_files(paths: Iterable[Path], seeds: range) -> Iterator[tuple[Path, FileKind]]:
+    """Yield the `paths` that a sweep of `seeds` could write, each with the kind that it would write."""
+    for path in paths:
         match = re.fullmatch(r"seed-(0|[1-9][0-9]*)(\..*)", path.name)
         if match and int(match[1]) in seeds and match[2] in KINDS:
             yield path, KINDS[match[2]]
