@@ -16,10 +16,10 @@ def require_key(directory: Path, starting: Collection[ClusterNode], nodes: Colle
     """Write the key to the configurations of the servers that are about to start. Raises OSError.
 
     They accept a peer without the key only while such a server is still running, so restarting one server at a time
-    follows the usual steps for introducing a key.
+    follows the usual steps for introducing a key. That's the only purpose of `encrypt_verify`, so it's always reset.
     """
     configs = {node: config for node in nodes if (config := _readable_config(node))}
-    with_acls = [node for node in starting if node in configs and configs[node].get("acl", {}).get("enabled")]
+    with_acls = [node for node in starting if _has_acls(configs.get(node, {}))]
     if not with_acls:
         return
     keys = {node: config["server"].get("encrypt") for node, config in configs.items()}
@@ -34,6 +34,18 @@ def require_key(directory: Path, starting: Collection[ClusterNode], nodes: Colle
             config["server"]["encrypt"] = keys[node] or key
             config["raftsim"]["encrypt_verify"] = verify
             node.write_config(config)
+
+
+def accepts_strangers(node: ClusterNode) -> bool:
+    """Return whether a running server has ACLs, but accepts peers without the key."""
+    config = _readable_config(node)
+    if not (config and _has_acls(config)) or node.state() == DEAD:
+        return False
+    return not (config["server"].get("encrypt") and config["raftsim"].get("encrypt_verify", True))
+
+
+def _has_acls(config: dict[str, Any]) -> bool:
+    return bool(config.get("acl", {}).get("enabled"))
 
 
 def _readable_config(node: ClusterNode) -> dict[str, Any] | None:

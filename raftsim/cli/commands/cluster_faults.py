@@ -15,6 +15,7 @@ from raftsim.cli.commands.cluster_shared import (
     name_option,
     node_argument,
     open_cluster,
+    warn_of_optional_key,
 )
 from raftsim.cli.printing.cluster_notices import advise
 from raftsim.cli.printing.cluster_output import cluster_command, peer_options
@@ -89,6 +90,7 @@ def restart(*, name: str | None, node: str, wait: bool) -> None:
     local = open_cluster(name)
     server = local.restart(node)
     print(f"Restarted {server}", flush=True)
+    warn_of_optional_key(local)
     explain_blocked_bootstrap(local)
     if wait:
         await_caught_up(local, server)
@@ -103,6 +105,7 @@ def add(*, name: str | None) -> None:
     """
     local = open_cluster(name)
     node = local.add()
+    warn_of_optional_key(local)
     if local.directory.name not in clusters_at_address(["NOMAD_ADDR"]):
         advise("First, point your shell at this cluster", f'eval "$({cluster_command(local.directory, "env")})"')
     print(f"Started {node.name}  http {node.http_address}  rpc {node.rpc_address}")
@@ -127,7 +130,9 @@ def readdress(*, name: str | None, node: str) -> None:
 
     The server keeps its data. This requires Raft protocol 3.
     """
-    moved = open_cluster(name).readdress(node)
+    local = open_cluster(name)
+    moved = local.readdress(node)
+    warn_of_optional_key(local)
     print(f"Moved {moved.name}  rpc {moved.rpc_address}")
 
 

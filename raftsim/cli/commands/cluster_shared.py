@@ -9,6 +9,7 @@ from raftsim.cli.arguments.go_style_options import option
 from raftsim.cli.printing.cluster_notices import advise, show_selection
 from raftsim.cli.printing.cluster_output import cluster_command
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
+from raftsim.local_cluster.gossip_key import accepts_strangers
 from raftsim.local_cluster.recovery_journal import is_unfinished
 from raftsim.local_cluster.select_cluster import Purpose, select_name
 from raftsim.local_cluster.state_dir import existing_cluster
@@ -40,6 +41,15 @@ def explain_blocked_bootstrap(local: LocalCluster) -> None:
             f"The initial servers are wiped, but won't bootstrap a new cluster while there's data on {holders}. "
             f"To start over, wipe {holders} and restart every server. To recover from that data, run",
             cluster_command(local.directory, "recover"),
+        )
+
+
+def warn_of_optional_key(local: LocalCluster) -> None:
+    if names := [name for name, node in local.nodes.items() if accepts_strangers(node)]:
+        advise(
+            f"Warning: a program without the gossip key can join through {', '.join(names)} and read every token. "
+            "To require the key, run",
+            " && ".join(f"raftsim cluster {verb} -name={local.directory.name}" for verb in ("stop", "start")),
         )
 
 

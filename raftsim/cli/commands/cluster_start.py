@@ -13,6 +13,7 @@ from raftsim.cli.arguments.cluster_machine import custom_machine_settings
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.commands.cluster_shared import (
     explain_blocked_bootstrap,
+    warn_of_optional_key,
     warn_of_unfinished_recovery,
 )
 from raftsim.cli.printing.cluster_notices import advise, show_selection
@@ -81,7 +82,7 @@ def start(*, name: str | None, **settings: Any) -> None:
         if not local.owner():
             local.keep()
         is_first = is_new and len(cluster_names()) == 1  # There's no local cluster to mistake it for.
-        show_selection(local.directory, checks_address=not (name or is_first), expects_lasting_data=True)
+        show_selection(local.directory, checks_address=not (name or is_first), is_starting=True)
         if local.owner() and DEFAULT_NAME not in cluster_names():
             advise("For a cluster that keeps its data, run", "raftsim cluster start -http-port=0 -rpc-port=0")
         warn_of_unfinished_recovery(local)
@@ -93,6 +94,7 @@ def start(*, name: str | None, **settings: Any) -> None:
     show(f"==> Cluster {selected}: {_start_summary(local, len(started))}, state in {local.directory}")
     for node in local.plan.nodes:
         print(f"    {node.name:<3} http {node.http_address}  rpc {node.rpc_address}")
+    warn_of_optional_key(local)
     leader = local.await_leader(_LEADER_WAIT_S)
     if leader is None:
         explain_blocked_bootstrap(local)

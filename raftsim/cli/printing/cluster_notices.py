@@ -16,19 +16,24 @@ from raftsim.local_cluster.state_dir import cluster_names
 from raftsim.products.registry import ADDRESS_VARIABLES
 
 
-def show_selection(directory: Path, *, checks_address: bool, expects_lasting_data: bool = False) -> None:
+def show_selection(directory: Path, *, checks_address: bool, is_starting: bool = False) -> None:
     """Name the cluster if there are several, and warn if it may not be the one that the user means."""
     name = directory.name
     has_others = len(cluster_names()) > 1
     if has_others:
         show(f"Using cluster {name}", stream=sys.stderr)
-    if is_temporary(directory) and (has_others or expects_lasting_data):
+    if is_temporary(directory) and (has_others or is_starting):
         show(f"Warning: cluster {name} is temporary. {_fate(directory)}", stream=sys.stderr)
     variable = address_variable(ADDRESS_VARIABLES)
     if checks_address and variable and is_address_elsewhere(name, ADDRESS_VARIABLES):
         at_address = clusters_at_address(ADDRESS_VARIABLES)
-        choice = f" To act on that one, add -name={at_address[0]}." if len(at_address) == 1 else ""
-        show(f"Warning: cluster {name} isn't the one at {variable}.{choice}", stream=sys.stderr)
+        warning = f"Warning: cluster {name} isn't the one at {variable}."
+        if len(at_address) != 1:
+            show(warning, stream=sys.stderr)
+        elif is_starting:
+            advise(f"{warning} To start that one, run", f"raftsim cluster start -name={at_address[0]}")
+        else:
+            show(f"{warning} To act on that one, add -name={at_address[0]}.", stream=sys.stderr)
 
 
 def advise(introduction: str, command: str) -> None:

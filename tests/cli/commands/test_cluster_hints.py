@@ -74,6 +74,9 @@ def test_default_is_left_alone_while_the_address_is_at_another_cluster():
     for arguments in (["node", "pause", "n1"], ["heal", "-all"], ["node", "kill", "n1"], ["recover"], ["stop"]):
         result = raftsim("cluster", *arguments, env=shell)
         assert (result.returncode, result.stderr.splitlines()[0]) == (0, "Using cluster b")
+    started = raftsim("cluster", "start", env=shell)
+    assert "raftsim cluster start -name=b" in started.stderr
+    follow(started.stderr)
     (after,) = nodes()
     assert (after["pid"], after["process"]) == (before["pid"], "running")
 
@@ -87,6 +90,23 @@ def test_corrupt_default_is_destroyed_unless_another_cluster_is_at_the_address(i
     destroyed = raftsim("cluster", "destroy", env={"NOMAD_ADDR": f"http://127.0.0.1:{http}"})
     assert cluster_dir("default").exists() == ("NOMAD_ADDR" in destroyed.stderr) == is_another_at_address
     raftsim("cluster", "destroy", "-name=default")
+
+
+def test_rolling_restart_that_introduces_a_key_says_how_to_require_it() -> None:
+    """A running server without a key is emulated by turning its ACLs off, since this release wouldn't start it."""
+    cluster = LocalCluster.create(cluster_dir("old"), ClusterSpec(2, 0, 0, acl=True))
+    for has_acls in (False, True):
+        for node in cluster.nodes.values():
+            config = node.read_config()
+            config["server"].pop("encrypt", None)
+            node.write_config(config | {"acl": {"enabled": has_acls}})
+        if not has_acls:
+            ok("start")
+    ok("node", "restart", "n1")
+    warning = raftsim("cluster", "node", "restart", "n2").stderr
+    assert "through n1 and" in warning
+    follow(warning)
+    assert "gossip key" not in raftsim("cluster", "node", "restart", "n2").stderr
 
 
 def test_port_that_another_program_uses():
