@@ -9,7 +9,7 @@ subject:
   `membership_requests.py`. `acl_replay.py` checks a token while there's no leader, and `large_requests.py` decodes a
   plain class's large calls.
 - forming a cluster: `discovery.py`, `discovery_view.py`, `found_members.py`, `planned_discovery.py`, `cluster_id.py`,
-  `history.py`, `regions.py`
+  `sole_servers.py`, `history.py`, `regions.py`
 - peers: `peer_messages.py`, `peer_links.py`, `roster.py`, `failure_detector.py`, `rolling_upgrades.py`,
   `graceful_leave.py`
 - membership: `member_records.py` gathers the evidence from `reachability.py`, `follower_links.py`, and

@@ -68,6 +68,11 @@ class DiscoveryView:
         return self.first_disks or tuple(Server(id, address) for id, address in self.first)
 
     @property
+    def is_sole(self) -> bool:
+        """Whether the server has no cluster, and would bootstrap one alone."""
+        return not self.cluster_id and len(self.first) == 1
+
+    @property
     def stage(self) -> str:
         """The server's stage. An earlier release doesn't report its leader, so it's assumed to have one if it can."""
         if self.reported_stage:

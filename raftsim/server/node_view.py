@@ -31,6 +31,7 @@ from raftsim.server.ports import Clock
 from raftsim.server.raft_status import reasons, removals, status, votes
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.snapshot_restore import SnapshotRestore
+from raftsim.server.sole_servers import missing_sole_servers
 from raftsim.server.status_types import (
     LookupProblem,
     MemberStatus,
@@ -136,6 +137,10 @@ class NodeView:
     def members(self) -> list[KnownServer]:
         """Return the cluster members and their health as this server sees them (see `FailureDetector.members`)."""
         return self._node.failure_detector.members(self._node.clock.now())
+
+    def missing_sole_servers(self) -> list[PeerInfo]:
+        """Return the removed servers that this one must keep dialing (see sole_servers.py)."""
+        return missing_sole_servers(self._node.raft.config, self._node.failure_detector.roster.known)
 
     def lookup_on_empty_server(self, secret_digest: str) -> dict[str, Any] | None:
         """Return the result of an "acl" query, or None unless this server is empty and hasn't heard from a leader."""

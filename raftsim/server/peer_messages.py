@@ -49,6 +49,7 @@ class PeerInfo:
 
     `name` is the member name, such as `n1.global`. `build` is the raftsim version, and `peer_protocol` is the peer
     protocol version. `join_id` is a random ID for the process, or "" if the process never asks to join on its own.
+    `bootstraps_alone` is whether its settings make it the sole initial server (sole_servers.py).
     """
 
     id: str
@@ -59,6 +60,7 @@ class PeerInfo:
     build: str = ""
     peer_protocol: int = PEER_PROTOCOL
     join_id: str = ""
+    bootstraps_alone: bool = False
 
     @property
     def predates_removals(self) -> bool:

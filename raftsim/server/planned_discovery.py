@@ -9,7 +9,7 @@ from math import inf
 from raftsim.raft.config import Config
 from raftsim.server.cluster_id import legacy_cluster_id
 from raftsim.server.discovery import Discovery, describe_found_servers
-from raftsim.server.discovery_view import LEADERLESS, LED, SEARCHING, Decision, DiscoveryView
+from raftsim.server.discovery_view import LEADERLESS, LED, READY, SEARCHING, Decision, DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
 
@@ -22,7 +22,9 @@ class PlannedDiscovery(Discovery):
     have the plan. Servers that only have `retry_join` adopt the IDs along with the plan.
 
     A sole initial server may have lost the data of a cluster that has grown since. With `is_listening`, it doesn't
-    bootstrap until `listened` is called, which gives that cluster's members time to dial it.
+    bootstrap until `listened` is called, which gives that cluster's members time to dial it. If the first search finds
+    such a server listening, this one waits for that process's cluster. Two servers never wait for each other, because
+    the other one had already finished its first search.
     """
 
     def __init__(
@@ -53,6 +55,7 @@ class PlannedDiscovery(Discovery):
         self._planned = tuple((server.id, server.address) for server in plan.servers)
         self._has_contact = False
         self._is_listening = is_listening
+        self._listeners: dict[str, str] = {}  # the process of each listening server that this one waits for, by address
 
     @property
     def view(self) -> DiscoveryView:
@@ -63,7 +66,7 @@ class PlannedDiscovery(Discovery):
     def others(self) -> list[str]:
         """The addresses to query in every round. This includes missing servers, because all of them are required."""
         members = {*self._members.addresses(), *self._unanswered_members}
-        return sorted({*self._views, *self._listed, *members, *self.rejections})
+        return sorted({*self._views, *self._listed, *members, *self.rejections, *self._listeners})
 
     @property
     def grace_s(self) -> float:
@@ -80,6 +83,12 @@ class PlannedDiscovery(Discovery):
 
     def receive_view(self, view: DiscoveryView, asked: str = "", *, indirect: bool = False) -> None:
         self._has_contact = True
+        address = view.info.address
+        is_found_listening = asked and not self._has_searched and view.stage == READY
+        if view.is_sole and (is_found_listening or self._listeners.get(address) == view.process):
+            self._listeners[address] = view.process
+        else:
+            self._listeners.pop(address, None)
         super().receive_view(view, asked, indirect=indirect)
 
     def listened(self) -> None:
@@ -90,6 +99,8 @@ class PlannedDiscovery(Discovery):
     def _describe_progress(self) -> str:
         if self._is_listening and not (self._unanswered_members or self.rejections):
             return "listening for the members of an existing cluster, before this server bootstraps alone"
+        if self._listeners:
+            return f"waiting for {', '.join(sorted(self._listeners))} to bootstrap the cluster"
         met_ids = {view.info.id for view in self._planned_views()} | {self._own_info.id}
         missing = [server.address for server in self._plan.servers if server.id not in met_ids]
         awaited = [address for address in missing if address not in self.unresolved]
@@ -133,7 +144,7 @@ class PlannedDiscovery(Discovery):
     def _bootstrap(self) -> Decision | None:
         views = self._planned_views()
         have_all_met = len({view.info.id for view in views}) == len(self._planned) - 1
-        if self._is_listening or not have_all_met or self._coordinator() != self._own_info.address:
+        if self._is_listening or self._listeners or not have_all_met or self._coordinator() != self._own_info.address:
             return None
         if not views and self.rejections:
             return None  # the server that rejected the query may belong to this server's cluster

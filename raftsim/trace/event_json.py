@@ -34,7 +34,7 @@ RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "Config": ("removed",),
     "InstallReply": ("sync_ms",),
     "Join": ("join_id", "removal", "predates_removals"),
-    "PeerInfo": ("join_id",),
+    "PeerInfo": ("join_id", "bootstraps_alone"),
     "Ping": ("probe", "silent"),
     "PlannedChange": ("rule", "address"),
     "Query": ("data_only",),

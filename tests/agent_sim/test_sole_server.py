@@ -1,5 +1,7 @@
 """A server whose settings let it bootstrap alone, and what an empty server serves."""
 
+from itertools import pairwise
+
 import pytest
 
 from raftsim.agent_sim.world import AgentWorld
@@ -29,6 +31,61 @@ def test_wiped_first_server_returns_to_its_cluster(raft_protocol, loses_power, d
         world.restart("n1")
         wait_for(world, lambda: exchange(world, "n1", "/v1/var/key")[0] != 500, 60)
         assert get(world, "n1") == "before"
+
+
+def wipe_until_removed(world):
+    grow_from_one(world)
+    world.power_off("n1")
+    world.wipe("n1")
+    wait_for(world, lambda: world.leader() and len(voters(world, "n2")) == 2, 90)
+    world.run(20)
+
+
+@pytest.mark.parametrize("raft_protocol", [2, 3])
+@pytest.mark.parametrize("extra_s", [0, 1.3, 2.6, 3.9, 5.2])
+def test_wiped_first_server_returns_after_autopilot_has_removed_it(raft_protocol, extra_s):
+    with AgentWorld(config={"server.raft_protocol": raft_protocol}, down=["n1", "n2", "n3"]) as world:
+        wipe_until_removed(world)
+        world.run(extra_s)
+        world.restart("n1")
+        wait_for(world, lambda: len(voters(world, "n2")) == 3, 60)
+        assert get(world, "n1") == "before"
+
+
+@pytest.mark.parametrize("difference", ["name", "force-leave"])
+def test_removed_first_servers_address_can_be_reused(difference):
+    with AgentWorld(down=["n1", "n2", "n3"]) as world:
+        wipe_until_removed(world)
+        if difference == "force-leave":
+            request(world, "n2", "/v1/agent/force-leave?node=n1.global", "PUT")
+            world.run(8)
+        name = "other" if difference == "name" else "n1"
+        world.add_outsider("other", {"name": name, "server.bootstrap_expect": 1}, world.servers["n1"].ip)
+        world.run(30)
+        assert "entering leader state" in world.output("other")
+        assert len(voters(world, "n2")) == 2
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"server.bootstrap_expect": 1},
+        {"server.bootstrap_expect": 1, "raftsim.bootstrap_wait": "0s"},
+        {"server.bootstrap_expect": 0, "server.server_join.retry_max": 1},
+    ],
+    ids=["sole", "sole without a wait", "one attempt"],
+)
+def test_servers_that_start_during_the_wait_join_the_first_one(settings):
+    names = ["n1", "n2", "n3"]
+    with AgentWorld(down=names) as world:
+        world.configure("n1", {"server.bootstrap_expect": 1})
+        for previous, name in pairwise(names):
+            world.configure(name, {**settings, "server.server_join.retry_join": [world.rpc_address(previous)]})
+        for name in names:
+            world.wipe(name)
+            world.restart(name)
+            world.run(0.5)
+        wait_for(world, lambda: len(voters(world, "n1")) == 3, 60)
 
 
 def restart_empty(world):
@@ -77,7 +134,7 @@ def test_wiped_member_refuses_stale_data_until_it_has_a_leader(path):
         world.wipe("n2")
         world.restart("n1")
         status, text = exchange(world, "n1", path)
-        assert (status, "has no data" in text) == (500, True)
+        assert (status, "has no data" in text or text == "No cluster leader") == (500, True)
         for route in ("/v1/operator/raft/configuration?stale", "/v1/agent/self", "/v1/status/peers?stale"):
             started = world.now
             assert (exchange(world, "n1", route)[0], world.now - started < 1) == (200, True)
@@ -103,7 +160,7 @@ def test_restarted_server_doesnt_end_a_blocking_query_with_its_empty_state():
             world.crash(name)
         world.restart("n1")
         status, text = exchange(world, "n1", "/v1/var/key?stale&index=3&wait=1s")
-        assert (status, "hasn't caught up" in text) == (500, True)
+        assert (status, text) == (500, "No cluster leader")
 
 
 def test_force_leave_spares_a_running_namesake():

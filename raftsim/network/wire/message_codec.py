@@ -56,7 +56,7 @@ ADDRESS: Final = Field(_read_address)
 
 INFOS: Final = Family[PeerInfo](
     "a server description",
-    Form(1, PeerInfo, ID, TEXT, ADDRESS, NUMBER, TEXT, TEXT, NUMBER, TEXT, later=(OLDEST_PROTOCOL, "")),
+    Form(1, PeerInfo, ID, TEXT, ADDRESS, NUMBER, TEXT, TEXT, NUMBER, TEXT, FLAG, later=(OLDEST_PROTOCOL, "", False)),
 )
 INFO: Final = Field(INFOS.from_plain, INFOS.to_plain)
 _HISTORIES: Final = Family[History]("a history", Form(1, History, ID, NUMBER))

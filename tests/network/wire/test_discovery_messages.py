@@ -29,7 +29,7 @@ from tests.network.wire import strategies
 from tests.network.wire.corruption import with_each_field_replaced
 
 INFO = PeerInfo("n1", "n1.global", "127.0.0.1:4647", 3)
-PLAIN_INFO = (1, "n1", "n1.global", "127.0.0.1:4647", 3, "dc1", "", INFO.peer_protocol, "")
+PLAIN_INFO = (1, "n1", "n1.global", "127.0.0.1:4647", 3, "dc1", "", INFO.peer_protocol, "", False)
 addresses = st.sampled_from(["127.0.0.1:1", "[::1]:4647", "host:65535"])
 initial_servers = st.lists(
     st.tuples(st.text(min_size=1, max_size=5), addresses), max_size=3, unique_by=lambda one: one[0]

@@ -117,7 +117,7 @@ def test_arbitrary_field_never_admits_wrong_peer(value: Any) -> None:
 
 def test_wire_layout_is_stable() -> None:
     hello = replace(MINE, region="global", process="p", nonce=b"x", history=History("h", 3))
-    info = (1, "n1", "n1.global", "127.0.0.1:4647", 2, "dc1", "", 11, "")
+    info = (1, "n1", "n1.global", "127.0.0.1:4647", 2, "dc1", "", 11, "", False)
     required = ("raftsim", 11, 6, 1, "cluster-a", info)
     assert payload_of(hello) == msgpack.packb((*required, "global", "p", b"x", (1, "h", 3), False, 0, False, ""))
     assert accept_hello(msgpack.packb(required), THEIRS) == MINE

@@ -41,7 +41,7 @@ TRANSFER = (5, "n1", "n2", 1, (6, None, "127.0.0.1:4657"))
 RELAY_REPLY = (6, "n2", "n1", 1, (1, "ok", {"a": b"1"}, "", None, True))
 VOTE_REPLY = (2, 7, "n2", "n1", True, False, "reason", 5, 3)
 PING = (11, "n1", "n2", (1, "n1", "n3", 7, 20, 1.5, "10.0.0.3:4647", True, "process", "10.0.0.9:4647"), ("n4",))
-MEMBER = (1, (1, "n3", "n3.global", "127.0.0.1:4667", 3, "dc1", "0.5.0", 10, "process"), "leaving", 4)
+MEMBER = (1, (1, "n3", "n3.global", "127.0.0.1:4667", 3, "dc1", "0.5.0", 10, "process", True), "leaving", 4)
 MEMBER_INFO = (12, "n1", "n2", (MEMBER,))
 COMMAND_REQUEST = (5, "n1", "n2", 1, (1, b"x"))
 READ_MEMBERSHIP = (5, "n1", "n2", 1, (3, True))
@@ -194,9 +194,9 @@ def test_unknown_trailing_fields_are_ignored(plain: tuple[Any, ...]) -> None:
 def test_fields_omitted_by_older_servers_get_defaults() -> None:
     plain = INFOS.to_plain(PeerInfo("n1", "n1.global", "127.0.0.1:4647", 2))
     assert INFOS.from_plain(plain).peer_protocol == PEER_PROTOCOL
-    assert INFOS.from_plain(plain[:-2]).peer_protocol == OLDEST_PROTOCOL
+    assert INFOS.from_plain(plain[:-3]).peer_protocol == OLDEST_PROTOCOL
     with pytest.raises(ProtocolViolation):
-        INFOS.from_plain(plain[:-3])
+        INFOS.from_plain(plain[:-4])
     for layout in (VOTE, VOTE_REPLY, APPEND, REPLY, INSTALL, INSTALL_REPLY, PING):
         defaults = DEFAULTS[layout[0]]
         oldest = layout[: -len(defaults)]
