@@ -27,13 +27,14 @@ UNKNOWN: Final = "unknown"
 
 _FUNCTIONS: Final = {"Query": READ, "Command": WRITE}
 _SESSION: Final = "c1"  # first byte of a session command, in hexadecimal
+_RECOVERY: Final = b"\xc1recovery".hex()  # starts the command that raises the indexes after a recovery
 # Log entry kinds
 _COMMAND: Final = 1
 _RESTORE: Final = 3
 
 Decode = Callable[[bytes], tuple[Any, ...]]  # splits a command into its parts
 Items = dict[str, str]
-Version = tuple[str, int]  # a variable and the index of the entry that wrote it
+Version = tuple[str, int]  # a variable and its modify index
 
 
 class UnsupportedHistory(ValueError):
@@ -126,6 +127,7 @@ class HistoryReader:
         self._waiting: dict[tuple[str, int], Call] = {}  # by server and request number
         self._applied: dict[int, Record] = {}  # the first APPLY event for each index
         self._reuses_indexes = False  # after a recovery, an index can be reused for a different entry
+        self._has_recovery = False
         self._restore: Record | None = None
 
     @property
@@ -148,6 +150,7 @@ class HistoryReader:
         elif record.kind == APPLY:
             index, entry = record.fields
             self._reuses_indexes |= self._applied.setdefault(index, record).fields != record.fields
+            self._has_recovery |= entry["kind"] == _COMMAND and str(entry["data"]).startswith(_RECOVERY)
             if entry["kind"] == _RESTORE:
                 self._restore = self._restore or record
 
@@ -161,20 +164,28 @@ class HistoryReader:
             raise UnsupportedHistory(f"a restore replaced the entire state at event {self._restore.seq}")
         history = History(list(_operations(self.calls, changes)), [], {})
         log_indexes: dict[str, int] = {}  # where each command was last applied
+        applied: dict[Version, Items | None] = {}
         for record in self._applied.values():
             index, entry = record.fields
             data = str(entry["data"]) if entry["kind"] == _COMMAND else ""
             log_indexes[data] = max(index, log_indexes.get(data, 0))
             change = changes[data] if data in changes else _change(record, data, decode)
             if change is not None:
-                history.versions[change.key, index] = change.items
+                applied[change.key, index] = change.items
                 if data not in changes:
                     history.inferred.append(Change(change.key, change.items))
-        _check_no_offset(self.calls, log_indexes)
-        for version, items in _observed_versions(self.calls, changes.values()):
+        has_offset = self._has_recovery or _has_offset(self.calls, log_indexes)
+        history.versions.update(_acknowledged_versions(self.calls, changes) if has_offset else applied)
+        may_lack_writes = self._reuses_indexes or not complete
+        for version, items in _observed_versions(self.calls):
             if version not in history.versions:
                 history.versions[version] = items
-                if self._reuses_indexes or not complete:
+                if may_lack_writes:
+                    history.inferred.append(Change(version[0], items))
+        for version, items in _expected_versions(changes.values()):
+            if version not in history.versions:
+                history.versions[version] = items
+                if may_lack_writes or has_offset:
                     history.inferred.append(Change(version[0], items))
         return history
 
@@ -233,20 +244,35 @@ def _operation(attempts: Sequence[Call], key: str, change: Change | None) -> Var
     return operation
 
 
-def _check_no_offset(calls: Iterable[Call], log_indexes: Mapping[str, int]) -> None:
-    """Raise UnsupportedHistory if the modify indexes aren't log indexes, which identify the versions."""
+def _has_offset(calls: Iterable[Call], log_indexes: Mapping[str, int]) -> bool:
+    """Return whether an earlier restore or recovery has raised the modify indexes above the log indexes."""
     for call in calls:
-        match call.response, call.result:
-            case Record(seq=seq), {"result": "ok", "index": int(index)} if index > log_indexes.get(call.command, index):
-                raise UnsupportedHistory(f"event {seq} has an index that a restore raised before the recording started")
+        match call.result:
+            case {"result": "ok", "index": int(index)} if index > log_indexes.get(call.command, index):
+                return True
+    return False
 
 
-def _observed_versions(calls: Iterable[Call], changes: Iterable[Change | None]) -> Iterator[tuple[Version, Items]]:
-    """Yield the values that clients read, and placeholders for the versions that their changes depended on."""
+def _acknowledged_versions(calls: Iterable[Call], changes: Mapping[str, Change | None]) -> dict[Version, Items | None]:
+    """Return the versions that the responses to writes reported, which doesn't depend on log indexes."""
+    versions: dict[Version, Items | None] = {}
+    for call in calls:
+        match changes.get(call.command), call.result:
+            case Change(key, dict(items)), {"result": "ok", "index": int(index)}:
+                versions[key, index] = items
+    return versions
+
+
+def _observed_versions(calls: Iterable[Call]) -> Iterator[tuple[Version, Items]]:
+    """Yield the values that clients read."""
     for call in calls:
         match call.result:
             case {"variable": {"Namespace": namespace, "Path": path, "ModifyIndex": int(index), "Items": dict(items)}}:
                 yield (f"{namespace}/{path}", index), items
+
+
+def _expected_versions(changes: Iterable[Change | None]) -> Iterator[tuple[Version, Items]]:
+    """Yield placeholders for the versions that changes depended on."""
     for change in changes:
         if change is not None and change.expected:
             yield (change.key, change.expected), {"value": f"the value written by entry {change.expected}"}

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from raftsim.check import OK, VIOLATED, Register, linearizable
+from raftsim.machine.continuity import recovery_command
 from raftsim.machine.sessions import session_command
 from raftsim.machine.variable_commands import decode_command, put_command
 from raftsim.raft.log import COMMAND, RESTORE_STEP
@@ -61,12 +62,21 @@ def check_export(events: Events) -> str:
     return linearizable([operation(json.loads(line)) for line in lines], Register()).verdict
 
 
+RECOVERY = apply(2, recovery_command(1, 900))
 HISTORIES = {
     "current read": (write(1, OLD) + write(2, NEW) + read(2, "new"), True, OK),
     "stale read": (write(1, OLD) + write(2, NEW) + read(1, "old"), True, VIOLATED),
     "phantom value": (write(1, OLD) + read(9, "new"), True, VIOLATED),
     "write before the recording": (read(5, "old") + write(7, NEW), False, OK),
     "missing request": (write(1, OLD) + apply(2, NEW) + read(2, "new"), False, OK),
+    "current read with an offset": (write(7, OLD, offset=900) + read(907, "old"), False, OK),
+    "stale read with an offset": (
+        write(7, OLD, offset=900) + write(8, NEW, offset=900) + read(907, "old"),
+        False,
+        VIOLATED,
+    ),
+    "renumbered value": (write(1, OLD) + RECOVERY + read(900, "old"), True, OK),
+    "phantom value after a recovery": (write(1, OLD) + RECOVERY + read(900, "new"), True, VIOLATED),
     "retry after a lost response": (
         write(1, OLD_IN_SESSION) + write(2, NEW) + write(3, OLD_IN_SESSION) + read(2, "new"),
         True,
@@ -86,9 +96,8 @@ def test_trace_and_export_have_the_same_verdict(name: str) -> None:
     [
         (write(1, OLD) + write(2, NEW) + apply(3, b"", RESTORE_STEP) + read(1, "old"), "a restore replaced"),
         (write(1, OLD) + write(2, NEW) + apply(2, b"", RESTORE_STEP) + read(1, "old"), "a restore replaced"),
-        (write(7, OLD, offset=900), "a restore raised"),
     ],
-    ids=["during the trace", "at an index that a recovery reused", "before the trace"],
+    ids=["during the trace", "at an index that a recovery reused"],
 )
 def test_history_with_a_restore_is_neither_checked_nor_exported(events: Events, reason: str) -> None:
     assert reason in check_trace(events, complete=False)

@@ -86,6 +86,17 @@ def without_overwritten(history: list[Operation]) -> list[Operation]:
     return [operation for operation in history if operation.called >= kept_since[operation.key]]
 
 
+def across_recoveries(history: list[Operation], times: Iterable[float]) -> list[Operation]:
+    """Adjust the operations that may have followed a recovery, which renumbers the variables as a restore does."""
+    for time in times:
+        writes = (write for operation in history if operation.called < time for write in as_write(operation))
+        inherited = {(write.key, write.argument) for write in writes}
+        earlier = [operation for operation in history if operation.returned is not None and operation.returned < time]
+        later = [operation for operation in history if operation.returned is None or operation.returned >= time]
+        history = sorted(earlier + _after_restore(later, inherited), key=_CALLED)
+    return history
+
+
 def _after_restore(history: list[Operation], restored: set[tuple[str, Any]]) -> list[Operation]:
     """Adjust the operations that started after a restore. `restored` holds the saved key-value pairs.
 

@@ -10,7 +10,13 @@ from raftsim import check
 from raftsim.check import UNKNOWN, VIOLATED, CheckResult, Map, Operation
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
 from raftsim.scenario.model.direct_writes import value_of
-from raftsim.scenario.model.history_periods import as_open, history_since, periods, without_overwritten
+from raftsim.scenario.model.history_periods import (
+    across_recoveries,
+    as_open,
+    history_since,
+    periods,
+    without_overwritten,
+)
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
@@ -152,6 +158,7 @@ async def _verify_variables(context: RunContext) -> None:
         await _read(context, path)
     operations = context.requests.operations() + context.client_operations()
     operations.sort(key=lambda operation: operation.called)
+    operations = across_recoveries(operations, history.recovery_times)
     for period in periods(operations, history.restores, without_overwritten):
         result = _check_linearizable(context, period)
     context.report.history_result = replace(result, operations=len(operations))
@@ -285,7 +292,8 @@ def _histories(context: RunContext) -> list[list[Operation]]:
     operations = context.client_operations()
     if not operations:
         raise Ended(INVALID, "no history to check: the clients haven't run any operations")
-    return list(periods(operations, context.server_groups.history.restores))
+    history = context.server_groups.history
+    return list(periods(across_recoveries(operations, history.recovery_times), history.restores))
 
 
 async def _drained_histories(context: RunContext) -> list[list[Operation]]:

@@ -110,6 +110,17 @@ def test_peers_json_restores_a_survivor_with_its_data() -> None:
     assert "must be stopped first" in too_early.reason
 
 
+@pytest.mark.parametrize(
+    "check", ["verify: true", "check: {linearizable: {since: start}}", "check: {exactly_once: true}"]
+)
+def test_recovery_that_loses_nothing_is_no_violation(check: str) -> None:
+    head = "name: x\nclients: [{name: app, count: 3, keys: 8, rate: 100/s, mix: {get: 2, put: 1, cas: 5}}]\nsteps:\n"
+    lost = "  - run: 2s\n  - pick: leader\n    as: one\n  - crash: {others: one}\n    wipe: true\n  - stop: one\n"
+    back = "  - peers_json: {node: one, voters: [one]}\n  - start: one\n  - run: 3s\n"
+    report = simulate(f"{lost}{back}  - {check}\n", head)
+    assert report.verdict == PASS, report.reason
+
+
 LOSS = """\
 name: x
 clients: [{name: app, count: 3, keys: 3, rate: 100/s}]
