@@ -38,9 +38,12 @@ def request(world, name, path, method="GET", data=None, token=""):
     return world.call(program)
 
 
-def exchange(world, name, path, method="GET", body=None):
+def exchange(world, name, path, method="GET", body=None, token=""):
     async def program(context):
-        async with context.http() as http, http.request(method, world.url(name) + path, data=body) as response:
+        async with (
+            context.http(headers={"X-Nomad-Token": token}) as http,
+            http.request(method, world.url(name) + path, data=body) as response,
+        ):
             return response.status, await response.text()
 
     return world.call(program)

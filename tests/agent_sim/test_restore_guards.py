@@ -5,6 +5,7 @@ import json
 import pytest
 
 from raftsim.agent_sim.world import AgentWorld
+from raftsim.machine.acl_records import digest
 from raftsim.ops.snapshot_files import redact_file
 from tests.agent_sim.steps import exchange, get, put, request, settle
 
@@ -23,10 +24,7 @@ def archive():
 
 @pytest.fixture
 def redacted(archive, tmp_path):
-    path = tmp_path / "shared.snap"
-    path.write_bytes(archive)
-    redact_file(path)
-    return path.read_bytes()
+    return redacted_copy(archive, tmp_path)
 
 
 def test_archive_without_tokens_keeps_the_tokens_policies_and_roles(archive):
@@ -65,3 +63,32 @@ def test_redacted_archive_is_restored_into_a_cluster_without_real_values(redacte
             assert get(world, "n1") == "[REDACTED]"
         request(world, "n1", SNAPSHOT, "PUT", archive)
         assert get(world, "n1") == "first"
+
+
+def redacted_copy(archive, tmp_path):
+    path = tmp_path / "shared.snap"
+    path.write_bytes(archive)
+    redact_file(path)
+    return path.read_bytes()
+
+
+def test_redacted_archive_without_values_is_recognized_and_never_locks_the_operator_out(tmp_path):
+    with AgentWorld(config=SECURED) as world:
+        root = request(world, "n1", "/v1/acl/bootstrap", "PUT")["SecretID"]
+        request(world, "n1", "/v1/var/key", "DELETE", token=root)
+        redacted = redacted_copy(request(world, "n1", SNAPSHOT, token=root), tmp_path)
+        request(world, "n1", SNAPSHOT, "PUT", redacted, token=root)
+        request(world, "n1", "/v1/var/key", "PUT", json.dumps({"Items": {"value": "real"}}), token=root)
+        status, text = exchange(world, "n1", SNAPSHOT, "PUT", redacted, token=root)
+        assert (status, "redacted" in text) == (500, True)
+
+
+def test_archive_with_tokens_from_before_a_bootstrap_doesnt_reopen_it():
+    owner = "8f1c2b9e-5d4a-4c3b-9a21-7e6f5d4c3b2a"
+    with AgentWorld(config=SECURED | {"raftsim.owner": digest(owner)}) as world:
+        early = request(world, "n1", "/v1/acl/token", "PUT", json.dumps({"Type": "management"}), token=owner)
+        archive = request(world, "n1", SNAPSHOT, token=owner)
+        request(world, "n1", "/v1/acl/bootstrap", "PUT")
+        request(world, "n1", SNAPSHOT, "PUT", archive, token=owner)
+        assert exchange(world, "n1", "/v1/acl/bootstrap", "PUT")[0] == 400
+        assert exchange(world, "n1", "/v1/acl/tokens", token=early["SecretID"])[0] == 200

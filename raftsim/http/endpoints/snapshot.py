@@ -28,7 +28,7 @@ from raftsim.server.fresh_indexes import MAX_CHOSEN_INDEX
 from raftsim.server.operator_restore import INVALID_STATE, MAX_BYTES, Step, restore_steps
 from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState
 from raftsim.server.storage import snapshot_archive
-from raftsim.server.storage.archive_access import has_tokens, with_access_of
+from raftsim.server.storage.archive_access import is_bootstrapped, with_access_of
 from raftsim.server.storage.archive_content import check_state
 from raftsim.server.storage.archive_meta import CANNOT_RESTORE, ArchiveError
 from raftsim.server.storage.archive_redaction import kind_of_values
@@ -152,20 +152,24 @@ async def _state_to_restore(work: BackgroundWork, file: BinaryIO, info: ServerIn
         # Any other state machine can only validate a state by restoring it.
         if node.has_standard_machine or node.check_class_snapshot is not None:
             await work.in_slices(check_state(archived_state(file), node.check_class_snapshot))
-        if node.has_standard_machine and await work.in_slices(kind_of_values(archived_state(file))) == "redacted":
+        values = await work.in_slices(kind_of_values(archived_state(file))) if node.has_standard_machine else "real"
+        is_redacted = values == "redacted"
+        if is_redacted:
             current = await work.request(ReadState())
             if current.kind != OK:
                 return current
             if await work.in_slices(kind_of_values(ReadState.value_of(current).parts)) == "real":
                 raise ArchiveError(f"{CANNOT_RESTORE}{_REDACTED}")
-        if await work.in_slices(has_tokens(archived_state(file))):
+        if not is_redacted and await work.in_slices(is_bootstrapped(archived_state(file))):
             return archived_state(file)
-        return await _with_current_access(work, archived_state(file))
+        return await _with_current_access(work, archived_state(file), is_redacted=is_redacted)
     except ValueError as error:
         raise ArchiveError(f"{CANNOT_RESTORE}{INVALID_STATE}{error}") from None
 
 
-async def _with_current_access(work: BackgroundWork, archived: Iterator[bytes]) -> Iterator[bytes] | Outcome:
+async def _with_current_access(
+    work: BackgroundWork, archived: Iterator[bytes], *, is_redacted: bool
+) -> Iterator[bytes] | Outcome:
     bootstrap = await work.request(requests.Query(("acl-bootstrap",)))
     if bootstrap.kind != OK:
         return bootstrap
@@ -174,7 +178,7 @@ async def _with_current_access(work: BackgroundWork, archived: Iterator[bytes]) 
     current = await work.request(ReadState())
     if current.kind != OK:
         return current
-    return await work.in_slices(with_access_of(ReadState.value_of(current).parts, archived))
+    return await work.in_slices(with_access_of(ReadState.value_of(current).parts, archived, is_redacted=is_redacted))
 
 
 def _min_index(query: Query) -> int:

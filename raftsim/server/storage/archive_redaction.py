@@ -16,38 +16,49 @@ from raftsim.machine.variable_records import Variable, pack_state, scan_state, u
 from raftsim.server.storage.archive_content import split_in_slices, split_state
 
 REDACTED: Final = "[REDACTED]"
+_MARK: Final = "4edac7ed"  # starts every new secret, so that a state without values also shows its redaction
 
 
 def redacted(state: Iterable[bytes], new_secret: Callable[[], str]) -> Iterator[bytes]:
     """Return the state with every variable value set to REDACTED, and a new secret for every token and lock.
 
-    `new_secret` must return unguessable values, because a cluster that restores the state accepts these tokens.
+    `new_secret` must return random UUIDs, because a cluster that restores the state accepts these tokens.
     Sessions are removed, because they hold client responses. Raises ValueError if the state isn't in raftsim's format.
     """
+
+    def marked_secret() -> str:
+        return _MARK + new_secret()[len(_MARK) :]
+
     outer, rest = split_state(state)
     index, variables = run_to_completion(unpack_state(rest))
-    tokens = {accessor: replace(token, secret=new_secret()) for accessor, token in outer.access.tokens.items()}
+    tokens = {accessor: replace(token, secret=marked_secret()) for accessor, token in outer.access.tokens.items()}
     return chain(
         pack_access(replace(outer.access, tokens=tokens)),
         AUTOPILOT.head(outer.autopilot),
         SCHEDULER.head(outer.scheduler),
         pack_table([]),
-        pack_state(index, len(variables), (_redacted(variable, new_secret) for variable in variables)),
+        pack_state(index, len(variables), (_redacted(variable, marked_secret) for variable in variables)),
     )
 
 
 def kind_of_values(state: Iterable[bytes]) -> Slices[Literal["none", "redacted", "real"]]:
-    """Return whether the variables have no values, only redacted ones, or any others. Raises ValueError.
+    """Return "real" if any variable has a real value, and otherwise whether anything is redacted. Raises ValueError.
 
-    The values are the evidence, because an archive's metadata doesn't show a redaction.
+    The state is the evidence, because an archive's metadata doesn't show a redaction.
     """
-    _, rest = yield from split_in_slices(state)
-    seen: set[bool] = set()  # whether a value was redacted
-    for _ in scan_state(rest, lambda variable: seen.update(value == REDACTED for value in variable.items.values())):
-        if False in seen:
+    outer, rest = yield from split_in_slices(state)
+    seen = {"redacted" for token in outer.access.tokens.values() if token.secret.startswith(_MARK)}
+
+    def note(variable: Variable) -> None:
+        seen.update("redacted" if value == REDACTED else "real" for value in variable.items.values())
+        if variable.lock and variable.lock.id.startswith(_MARK):
+            seen.add("redacted")
+
+    for _ in scan_state(rest, note):
+        if "real" in seen:
             break
         yield
-    return "real" if False in seen else "redacted" if seen else "none"
+    return "real" if "real" in seen else "redacted" if seen else "none"
 
 
 def _redacted(variable: Variable, new_secret: Callable[[], str]) -> Variable:

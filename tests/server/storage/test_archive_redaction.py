@@ -36,7 +36,7 @@ def whole() -> Iterator[bytes]:
 @pytest.fixture
 def new_secret() -> Callable[[], str]:
     numbers = count()
-    return lambda: f"new {next(numbers)}"
+    return lambda: f"00000000-new-{next(numbers)}"
 
 
 def test_redaction_removes_only_secrets(new_secret: Callable[[], str]) -> None:
@@ -49,7 +49,7 @@ def test_redaction_removes_only_secrets(new_secret: Callable[[], str]) -> None:
     run_to_completion(restored.restore(iter([after])))
     variable = restored.query(("get", "default", "a"))["variable"]
     assert (variable["Items"], variable["ModifyIndex"]) == ({"key": REDACTED, "user": REDACTED}, 5)
-    assert restored.query(("get", "default", "b"))["variable"]["Lock"]["ID"].startswith("new ")
+    assert restored.query(("get", "default", "b"))["variable"]["Lock"]["ID"].startswith("4edac7ed-new-")
     assert restored.query(("autopilot",))["min_quorum"] == 3
 
 
