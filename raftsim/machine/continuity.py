@@ -20,6 +20,7 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Any, Final
 
+from raftsim.machine.autopilot_config import WithAutopilot
 from raftsim.machine.base import (
     CONTINUITY_SINCE,
     InvalidRequest,
@@ -54,16 +55,24 @@ class WithContinuity:
     """
 
     def __init__(
-        self, machine: Machine, keeper: LeaseKeeping | None, watches: Watches | None = None, *, renumbers: bool = True
+        self,
+        machine: Machine,
+        keeper: LeaseKeeping | None,
+        watches: Watches | None = None,
+        *,
+        configs: WithAutopilot | None = None,
     ) -> None:
-        """Set `renumbers` to False for a custom state machine, because a recovery mustn't depend on its snapshots."""
+        """A recovery only renumbers the state if `configs` has its configuration layer.
+
+        Omit that for a custom state machine, because a recovery mustn't depend on its snapshots.
+        """
         self.watches = watches or Watches()
         self.offset = 0
         self.upgraded = False
         self.recoveries = 0
         self._machine = machine
         self._keeper = keeper
-        self._renumbers = renumbers
+        self._configs = configs
         self._min_index = 0  # the lowest index for the announced restore, or 0 if there's none
         self._other_history = False  # whether the announced restore's archive may be from another history
 
@@ -95,10 +104,11 @@ class WithContinuity:
         if recoveries <= self.recoveries:
             return
         new_index = fresh_index(index + self.offset, time_us)
-        if self._renumbers:
+        if self._configs is not None:
             if self._keeper is not None:
                 self._keeper.keep_leases(keep=False, same_history=True)  # The snapshot already has them.
-            yield from self._machine.replace(new_index, self._machine.snapshot())
+            with self._configs.keeping_defaults():
+                yield from self._machine.replace(new_index, self._machine.snapshot())
             self.watches.state_replaced()
         self.offset = new_index - index
         self.recoveries = recoveries

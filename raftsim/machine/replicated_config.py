@@ -11,6 +11,7 @@ through ordinary commands, queries, and snapshots, so the protocol doesn't need 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, nullcontext
 from dataclasses import asdict, astuple, replace
 from itertools import chain
 from typing import Any, Final, Generic, TypeVar
@@ -76,6 +77,16 @@ class ReplicatedConfig(Generic[C]):
         config, rest = self._kind.split_snapshot(state)
         yield from self._machine.replace(index, rest)
         self.config = replace(config, create_index=index, modify_index=index)
+
+    @contextmanager
+    def keeping_defaults(self) -> Iterator[None]:
+        """Undo a `replace` for each configuration that was never changed, so that the agent's settings still apply."""
+        was_default = self.config == self._kind.default
+        inner = self._machine
+        with inner.keeping_defaults() if isinstance(inner, ReplicatedConfig) else nullcontext():
+            yield
+        if was_default:
+            self.config = self._kind.default
 
 
 class ConfigKind(Generic[C]):

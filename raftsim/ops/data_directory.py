@@ -135,7 +135,8 @@ def _configuration(config: Config) -> dict[str, Any]:
 def state_at(inspection: Inspection, last_index: int) -> dict[str, Any]:
     """Replay the log up to `last_index` and return the variables as JSON data. Raises Failure."""
     variables = Variables()
-    machine = WithContinuity(WithAcl(WithAutopilot(Sessions(variables))), variables)
+    configs = WithAutopilot(Sessions(variables))
+    machine = WithContinuity(WithAcl(configs), variables, configs=configs)
     restored = inspection.restored
     base = 0
     usable = [meta for meta, _ in inspection.snapshots if restored.base_index <= meta.index <= last_index]

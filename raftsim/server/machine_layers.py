@@ -72,7 +72,8 @@ class MachineLayers:
         if isinstance(listener, Events):
             listener.last_change = self._last_change
         versioned: Machine = OldProtocolMachine(self.acl, self.locks, peer_protocol) if is_old else self.acl
-        self.continuity = WithContinuity(versioned, lease_keeping(machine), watches, renumbers=self.is_standard)
+        configs = self.autopilot if self.is_standard else None
+        self.continuity = WithContinuity(versioned, lease_keeping(machine), watches, configs=configs)
 
     def _last_change(self) -> int:
         """Return the index of the latest change to a token, a policy, or the default state machine's variables."""

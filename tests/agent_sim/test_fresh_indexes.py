@@ -59,6 +59,17 @@ def test_recovery_continues_above_the_lost_writes(config):
         request(world, survivor, "/v1/var/held?lock-renew", "PUT", json.dumps({"Lock": held["Lock"]}))
 
 
+def test_agents_settings_still_apply_to_a_configuration_that_nobody_has_changed():
+    with AgentWorld() as world:
+        survivor, *_ = settle(world)
+        recover(world, survivor)
+        read(world, survivor)
+        world.crash(survivor)
+        world.configure(survivor, {"autopilot.min_quorum": 3})
+        world.restart(survivor)
+        wait_for(world, lambda: request(world, survivor, "/v1/operator/autopilot/configuration")["MinQuorum"] == 3, 10)
+
+
 def test_index_of_a_lost_write_doesnt_match_an_entry_that_only_the_survivor_had():
     with AgentWorld() as world:
         survivor, *others = settle(world)

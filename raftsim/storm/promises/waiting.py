@@ -132,7 +132,8 @@ class Waiting(Promises):
             return
         self._known_data.pop(received, None)
         was_waiting = self._watches.pop(received, None) is not None
-        may_fail = outcome.reason in (STOPPED, NOT_CAUGHT_UP) or not received.node.layers.is_standard
+        is_behind = not received.node.catch_up.is_complete
+        may_fail = outcome.reason in (STOPPED, NOT_CAUGHT_UP) or is_behind or not received.node.layers.is_standard
         if was_waiting and outcome.kind != OK and not may_fail:
             self._report(WATCHES, received.server, f"ended a waiting blocking query with '{outcome.reason}'")
 

@@ -49,10 +49,11 @@ class Replay:
         self.was_replaced = False
         self._tokens_changed = False
         standard = standard_machine()
-        with_acl = WithAcl(WithAutopilot(standard))
+        configs = WithAutopilot(standard)
+        with_acl = WithAcl(configs)
         with_acl.listen(self)
         report_changes(standard, self)
-        self._machine = WithContinuity(with_acl, lease_keeping(standard))
+        self._machine = WithContinuity(with_acl, lease_keeping(standard), configs=configs)
         self._restores = RestoreBuffer(self._machine)
 
     @property
