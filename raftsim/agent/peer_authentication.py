@@ -6,15 +6,18 @@ may only run alone.
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Final
 
 from raftsim.agent import ConfigError
+from raftsim.agent.peers_json import PEERS_JSON, read_peers
 from raftsim.network.tls.settings import TlsSettings
 from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored
 from raftsim.raft.roles import LEARNER, VOTER
 from raftsim.server.requests import ChangeMembership, ContactServers, Join, Request
+from raftsim.server.storage.file_system import FileSystem
 
 _STEPS: Final = (
     "Generate a key with 'raftsim operator gossip keyring generate', and set it as server.encrypt on every server. "
@@ -49,6 +52,13 @@ def require_no_stored_peers(restored: Restored, own_id: str) -> None:
     latest = next(configs, restored.snapshot.config if restored.snapshot else Config())
     if others := [server.address for server in latest.servers if server.id != own_id]:
         raise unauthenticated(f"the cluster has other members ({', '.join(others)})")
+
+
+def require_no_recovered_peers(server_dir: Path, files: FileSystem) -> None:
+    """Raise ConfigError if peers.json lists another server. Applying that file can't be undone."""
+    path = server_dir / "raft" / PEERS_JSON
+    if len(read_peers(path, files) or ()) > 1:
+        raise unauthenticated(f"{path} lists other servers")
 
 
 def seeks_peers(request: Request, own: tuple[str, str]) -> bool:

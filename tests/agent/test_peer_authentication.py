@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, nullcontext
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -15,6 +15,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.agent import Agent
 from raftsim.agent.config import AgentConfig, choose_ports, load, with_live_keys
 from raftsim.agent_sim.world import AgentWorld
+from raftsim.cli.main import main
 from raftsim.network.dialer import Dialer
 from raftsim.network.remote_log import LogRequest, follow_log
 from raftsim.network.wire.cluster_key import CLOSED_MESSAGE, NO_KEY
@@ -43,12 +44,37 @@ def with_acls(flags: dict[str, Any]) -> AgentConfig:
 def test_settings_for_peers_need_a_key_or_verified_names(peers: dict[str, Any], tmp_path: Path) -> None:
     for flags in ({}, TLS, VERIFIED, {**TLS, **VERIFIED, "tls.rpc": False, "tls.http": True}):
         config = with_acls(peers | flags | {"data_dir": str(tmp_path)})
-        assert "won't start" in config.warnings[-1]
         with pytest.raises(ConfigError, match="gossip keyring generate"):
             Agent(config, Mock(), pytest.fail)
     assert not list(tmp_path.iterdir())
     for flags in (KEY, TLS | VERIFIED):
         assert not with_acls(peers | flags).key.is_closed
+
+
+def test_validate_fails_if_the_agent_would_not_start(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    path = tmp_path / "server.hcl"
+    path.write_text('data_dir = "/data"\nacl { enabled = true }\nserver {\nenabled = true\nbootstrap_expect = 3\n}')
+    assert main(["config", "validate", str(path)]) == 1
+    assert "gossip keyring generate" in " ".join(capsys.readouterr().err.split())
+
+
+@pytest.mark.parametrize(
+    ("bind", "address", "is_own"),
+    [
+        ("127.0.0.1", "localhost:4647", True),
+        ("127.0.0.1", "127.0.0.1:4648", True),
+        ("0.0.0.0", "localhost", True),
+        ("10.0.0.1", "n1:4648", True),
+        ("127.0.0.1", "localhost:4657", False),
+        ("10.0.0.1", "localhost:4647", False),
+        ("0.0.0.0", "10.0.0.2", False),
+    ],
+)
+def test_lone_server_may_list_itself(bind: str, address: str, is_own: bool) -> None:
+    flags = {"name": "n1", "bind_addr": bind, "advertise.rpc": "10.0.0.1", "ports.serf": 4648}
+    config = with_acls(flags | ALONE | {"server.server_join.retry_join": [address]})
+    with nullcontext() if is_own else pytest.raises(ConfigError, match=address):
+        config.check_peer_settings()
 
 
 @pytest.mark.parametrize(("flags", "warns"), [(KEY, True), (KEY | TLS | VERIFIED, False), ({}, False)])
@@ -77,6 +103,20 @@ async def test_empty_server_that_waits_for_a_join_does_not_start(tmp_path: Path)
     with pytest.raises(ConfigError, match="waiting to join"):
         async with started(tmp_path, {}):
             pass
+
+
+async def test_recovery_with_peers_is_rejected_before_it_changes_anything(tmp_path: Path) -> None:
+    def contents() -> dict[Path, bytes]:
+        return {path: path.read_bytes() for path in tmp_path.rglob("*") if path.is_file()}
+
+    flags = {"server.bootstrap_expect": 1, "advertise.rpc": "127.0.0.1:1"}
+    async with started(tmp_path, flags):
+        (tmp_path / "server" / "raft" / "peers.json").write_text('["127.0.0.1:1", "127.0.0.1:2"]')
+    before = contents()
+    with pytest.raises(ConfigError, match="lists other servers"):
+        async with started(tmp_path, flags):
+            pass
+    assert contents() == before
 
 
 async def test_log_is_not_streamed(tmp_path: Path) -> None:

@@ -74,6 +74,7 @@ def validate(*, paths: tuple[str, ...]) -> int:
             if setting.address_error
         ]
         warnings = (*built.warnings, *host_warnings)
+        built.check_peer_settings()
         by_host = "name" not in resolved.values and any(server.name for server in built.servers)
         listed_self(
             built, anywhere=by_host or any("{{" in str(setting.written) for setting in resolved.values.values())
