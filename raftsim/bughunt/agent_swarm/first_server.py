@@ -35,6 +35,9 @@ async def wipe_first_server(operator: Operator, fault: str, down_s: float) -> No
     async def find_problem() -> str:
         if len(logs_by_history(world, deployment.members)) > 1:
             operator.fail(BOOTSTRAP, f"{first} bootstrapped a second cluster, although its own was up and reachable")
+        if deployment.setup.updates_expect or deployment.setup.has_slow_dns:
+            # Its settings have changed, so it waits for the operator once autopilot has removed it.
+            return await operator.reconcile()
         return "" if world.leader() and logs_by_history(world, [first]) else f"{first} hasn't found its cluster"
 
     await operator.until(find_problem)
