@@ -172,20 +172,22 @@ class DiscoveryPort:
             self._discovery.resolved(address, addresses)
         return addresses
 
-    async def query(self, address: str, *, indirect: bool = False) -> str:
-        """Query a server. `indirect` is as in `DiscoveryRequest`.
+    async def query(self, address: str, *, indirect: bool = False, process: str = "") -> str:
+        """Query a server. `indirect` and `process` are as in `DiscoveryRequest`.
 
         Returns the reason that the two servers can't be in the same cluster, or "" if they can. Raises the same
         exceptions as `request_discovery`.
         """
-        request = DiscoveryRequest(self._discovery.view, indirect=indirect)
+        request = DiscoveryRequest(self._discovery.view, indirect=indirect, process=process)
         try:
             response = await request_discovery(address, request, self._tls, self._key, self._dialer)
         except NoResponse:
             # A server drops its pending queries when it finishes discovery, so one drop isn't a rejection.
             response = await request_discovery(address, request, self._tls, self._key, self._dialer)
         if indirect and self._discovery.recognizes(response.view):
-            return await self.query(address)
+            return await self.query(address, process=response.view.process)
+        if process not in ("", response.view.process):
+            return ""  # The next round asks again who is there.
         is_uninvited = response.is_stranger or (indirect and not response.view.cluster_id)
         if is_uninvited and not self._discovery.is_invited_by(response.view):
             self.update(partial(self._discovery.not_invited, response.view, address))
@@ -277,7 +279,7 @@ class DiscoveryPort:
         self._record_dial(read_hello(payload).info.address)
 
     def _record_request(self, request: DiscoveryRequest) -> None:
-        if not request.indirect:
+        if not request.indirect and request.process in ("", self._discovery.view.process):
             met = self._discovery.view.met
             self._record_view(request.view, "", indirect=False)
             # The sender may be on the join list under another address, such as its gossip port.

@@ -1,5 +1,6 @@
 """A server with a join list never stops asking, and only the leader's current configuration makes a dial count."""
 
+import asyncio
 from math import inf
 
 import pytest
@@ -7,6 +8,7 @@ import pytest
 from raftsim.agent import agent
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.faults.kinds import disks, links
+from raftsim.network import discovery_port
 from tests.agent_sim.steps import FAST_RETRIES, get, put, request, settle, wait_for, wait_for_output
 from tests.agent_sim.test_joining import NAMES, RETRY_JOIN, join, peers
 from tests.agent_sim.test_removals import broken_link, removal_causes, remove
@@ -148,6 +150,31 @@ def test_bootstrap_ignores_a_stranger_at_the_address_of_a_server_that_moved(prot
         world.restart("n2")
         world.restart("n3")
         settle(world)
+        assert peers(world, "n1") == sorted(map(world.rpc_address, NAMES))
+
+
+def test_query_for_a_recognized_server_doesnt_introduce_its_successor(monkeypatch):
+    """A connection attempt can outlast the server that it was meant for."""
+    send = discovery_port.request_discovery
+
+    async def slowly(address, request, *arguments):
+        await asyncio.sleep(0 if request.indirect else 3)
+        return await send(address, request, *arguments)
+
+    monkeypatch.setattr(discovery_port, "request_discovery", slowly)
+    with AgentWorld(config=CONFIG, down=NAMES) as world:
+        for name in NAMES:
+            world.configure(name, {RETRY_JOIN: [world.rpc_address("n1")]})
+        world.restart("n1")
+        world.restart("n2")
+        world.run(4)
+        vacated = world.servers["n2"].ip
+        world.move("n2")
+        world.add_outsider("stranger", {"server.bootstrap_expect": 2}, vacated)
+        world.run(20)
+        world.restart("n2")
+        world.restart("n3")
+        wait_for(world, world.leader, 60)
         assert peers(world, "n1") == sorted(map(world.rpc_address, NAMES))
 
 

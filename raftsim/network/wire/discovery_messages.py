@@ -34,6 +34,7 @@ class DiscoveryRequest:
     `indirect` means that the sender only knows the receiver's address from a configuration, a dial, an earlier
     meeting, or its list of other regions, so a stranger may have it by now. A server without a cluster treats an
     indirect request from a member in its own region like a dial (`server/discovery.py`).
+    `process` is set if the sender has just asked who is at the address. Any other process treats it as `indirect`.
     """
 
     view: DiscoveryView
@@ -41,6 +42,7 @@ class DiscoveryRequest:
     nonce: bytes = b""
     removal: int | None = None
     indirect: bool = False
+    process: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,7 +140,7 @@ _VIEWS: Final = Family[DiscoveryView](
 _VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)
 _DISCOVERY_MESSAGES: Final = Family[DiscoveryRequest | Answer](
     "a discovery message",
-    Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, OPTIONAL_NUMBER, FLAG, later=(b"", None, False)),
+    Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, OPTIONAL_NUMBER, FLAG, TEXT, later=(b"", None, False, "")),
     Form(2, Answer, _VIEW, TEXT, NUMBER, FLAG, later=(0, False)),
 )
 

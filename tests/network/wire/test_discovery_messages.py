@@ -146,7 +146,8 @@ def test_wire_layout_is_stable() -> None:
     required = (1, PLAIN_INFO, "c", 3, ("a:1",), True, (("n2", "b:2"),))
     plain = (*required, ((1, "eu", "c:3", "http://c:4"),), "p", False, True, (1, "h", 2), "stage", "id", (("n3", 7),))
     plain += (8, ((1, "n4", "d:5", 9),))
-    assert payload_of(DiscoveryRequest(view)) == msgpack.packb(("raftsim-knock", 2, 1, plain, False, b"", None, False))
+    request = ("raftsim-knock", 2, 1, plain, False, b"", None, False, "")
+    assert payload_of(DiscoveryRequest(view)) == msgpack.packb(request)
     assert payload_of(Answer(view, "full")) == msgpack.packb(("raftsim-knock", 2, 2, plain, "full", 0, False))
 
 
