@@ -104,8 +104,8 @@ class Backups:
             writes.clear()
         elif outcome.kind == OK:
             self._seen[RESTORED] += 1
-            for write in writes:
-                write.returned, write.index = self._world.now, outcome.value["index"]
+            for write in writes:  # The outcome only has the log index, which lacks the offset.
+                write.returned = self._world.now
 
 
 def without_restored_values(history: Iterable[Operation]) -> list[Operation]:

@@ -25,6 +25,8 @@ def replace_leader(world: World, rng: Random, dead: Collection[str]) -> None:
 
     Raises InvariantViolated.
     """
+    # A slow link from an earlier step may still have a backlog, which would hold up the replies.
+    world.run(max((entry[0] - world.now for _, entry in world.network.in_flight()), default=0.0))
     converge(world, dead)
     raft = leading(world)
     names = members(world)
