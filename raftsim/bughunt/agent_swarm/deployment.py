@@ -62,7 +62,7 @@ class Deployment:
         self.unanswered_joins: Counter[str] = Counter()  # by address. A server may still act on these requests.
         self.balanced_at: dict[str, float] = {}  # when the balancer last sent a connection to each IP address
         self.reused_addresses: set[str] = set()  # These don't identify one member.
-        self.overrides: dict[str, dict[str, Any]] = {}  # the unusual settings of servers that aren't members
+        self.overrides: dict[str, dict[str, Any]] = {}  # unusual settings, by server
         self.dropped_links: Counter[tuple[str, str]] = Counter()  # the number of active faults, by server IDs
         self.dropped_host_links: Counter[tuple[str, str]] = Counter()  # the same by host names, which traces use
         self._gave_up: set[str] = set()

@@ -1,13 +1,17 @@
-"""The drill that wipes the server from which a cluster grew. Its settings would let it bootstrap alone again."""
+"""The drill that wipes the server from which a cluster grew. It restarts with its first settings, and no join list."""
 
 from __future__ import annotations
 
 import asyncio
+from typing import Final
 
 from raftsim.bughunt.agent_swarm.cluster_operator import Operator
 from raftsim.bughunt.agent_swarm.oracle.results import BOOTSTRAP
 from raftsim.bughunt.agent_swarm.procedures import bootstrap, start_servers
 from raftsim.bughunt.agent_swarm.stored_logs import logs_by_history
+
+_FOUNDING_KEYS: Final = ("server.bootstrap_expect", "raftsim.servers", "raftsim.join")
+_JOIN_KEYS: Final = tuple(f"server.server_join.{key}" for key in ("retry_join", "start_join", "retry_max"))
 
 
 async def wipe_first_server(operator: Operator, fault: str, down_s: float) -> None:
@@ -17,6 +21,7 @@ async def wipe_first_server(operator: Operator, fault: str, down_s: float) -> No
         return
     deployment.members[:] = [first]
     await bootstrap(operator)
+    first_settings = {key: world.settings(first).get(key) for key in _FOUNDING_KEYS} | dict.fromkeys(_JOIN_KEYS)
     deployment.members += others
     deployment.publish_names()
     await start_servers(operator, others)
@@ -24,6 +29,8 @@ async def wipe_first_server(operator: Operator, fault: str, down_s: float) -> No
 
     if deployment.setup.has_slow_dns:
         deployment.prevent_second_bootstrap([first])  # The members can't dial it in time.
+    else:
+        deployment.overrides[first] = first_settings
     if fault == "crash":
         world.crash(first)
     else:
@@ -35,9 +42,11 @@ async def wipe_first_server(operator: Operator, fault: str, down_s: float) -> No
     async def find_problem() -> str:
         if len(logs_by_history(world, deployment.members)) > 1:
             operator.fail(BOOTSTRAP, f"{first} bootstrapped a second cluster, although its own was up and reachable")
-        if deployment.setup.updates_expect or deployment.setup.has_slow_dns:
+        if deployment.setup.has_slow_dns:
             # Its settings have changed, so it waits for the operator once autopilot has removed it.
             return await operator.reconcile()
         return "" if world.leader() and logs_by_history(world, [first]) else f"{first} hasn't found its cluster"
 
     await operator.until(find_problem)
+    deployment.overrides.pop(first, None)
+    deployment.restart(first)

@@ -57,7 +57,14 @@ _INTERRUPTION_AIM: Final[Choices] = {
 }
 _RANDOM_MILESTONES: Final = 3  # besides the theme's
 # The other drills have a weight of 1.
-_DRILL_WEIGHTS: Final = {"degraded": 14, "outage": 8, "remove": 5, "replace_leader": 6, "wipe_first_server": 6}
+_DRILL_WEIGHTS: Final = {
+    "degraded": 14,
+    "outage": 8,
+    "remove": 5,
+    "replace_leader": 6,
+    "wipe_first_server": 6,
+    "rebuild": 3,
+}
 
 _Drawn = tuple[float, str, dict[str, Any]]
 
