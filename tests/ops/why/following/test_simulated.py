@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -101,8 +102,9 @@ def test_recovery_with_a_removal_is_kept_instead_of_later_writes() -> None:
 def test_removal_from_before_a_recovery_is_respected() -> None:
     outcome = follow_in_simulation(saved_plan("removal-before-a-recovery"))
     assert not outcome.problem, outcome.transcript
-    assert "> Add n3" in outcome.transcript
-    assert "> Add n2" not in outcome.transcript
+    [removed] = set(re.findall(r"(n\d) was removed on request", outcome.transcript))  # whichever server was leading
+    assert set(re.findall(r"> Add (n\d)", outcome.transcript)) == {"n2", "n3"} - {removed}
+    assert removed in {"n2", "n3"}, "the plan recovered from the removed server"
 
 
 def test_member_is_removed_if_a_removed_disk_runs_at_its_address() -> None:
