@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Generator, Iterator
 from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
+from raftsim.base.signatures import signature_of
 from raftsim.pytest_plugin import redirect_notice, shell_variables
+from raftsim.pytest_plugin.report_section import add_cluster_section
 
 if TYPE_CHECKING:
     from raftsim.testing.cluster import RaftsimCluster
@@ -60,7 +61,7 @@ def _ignores_marker(item: pytest.Item) -> bool:
     node, mark = next(item.iter_markers_with_node("raftsim"), (None, None))
     if mark is None or not mark.kwargs or "raftsim_cluster" in fixtures or _REPORT in item.stash:
         return False
-    if isinstance(item, pytest.Function) and "request" in inspect.signature(item.function).parameters:
+    if isinstance(item, pytest.Function) and "request" in signature_of(item.function).parameters:
         return False  # The test may get the fixture by name.
     return node is item or ("virtual_cluster" in fixtures and b"raftsim_cluster" not in item.path.read_bytes())
 
@@ -71,7 +72,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     report = yield
     cluster_report = item.stash.get(_REPORT, None)
     if call.when == "call" and report.failed and cluster_report is not None:
-        report.sections.append(("raftsim cluster", cluster_report.text()))
+        add_cluster_section(report, cluster_report.text)
     return report
 
 

@@ -126,3 +126,40 @@ def test_summary_does_not_call_agents_untested_if_a_test_ran_them(pytester):
     result = run_with_plugins(pytester, PLUGIN, "hypothesispytest")
     result.stdout.fnmatch_lines(["*::TestOrders: 3 examples*"])
     assert "These tests omit" not in str(result.stdout)
+
+
+FAILING_RERUN = """
+import asyncio, sys
+runs = []
+
+async def test_fails(virtual_cluster):
+    runs.append(1)
+    if len(runs) > 1:
+        %s
+    assert False
+
+def test_later(): pass
+"""
+
+
+@pytest.mark.parametrize("statement", ["sys.exit()", "raise GeneratorExit"])
+def test_error_while_describing_a_failure_does_not_end_the_run(pytester, statement):
+    pytester.makepyfile(FAILING_RERUN % statement)
+    result = run_with_plugins(pytester, PLUGIN)
+    result.assert_outcomes(failed=1, passed=1)
+    assert "Can't get the state of the servers" in result.stdout.str()
+
+
+def test_failed_import_of_the_simulator_only_fails_its_tests(pytester):
+    pytester.makeconftest("import sys\nsys.modules['raftsim.testing.virtual.simulate'] = None")
+    pytester.makepyfile("async def test_virtual(virtual_cluster): pass\ndef test_plain(): pass")
+    result = run_with_plugins(pytester, PLUGIN)
+    result.assert_outcomes(failed=1, passed=1)
+    assert "ModuleNotFoundError" in result.stdout.str()
+
+
+def test_note_that_is_not_unicode_reaches_the_main_process(pytester):
+    pytester.makepyfile("from raftsim.testing.evidence_totals import add_note\ndef test(): add_note(chr(0xD800))")
+    result = pytester.runpytest_subprocess("--disable-plugin-autoload", "-p", PLUGIN, "-p", "xdist", "-n1")
+    result.assert_outcomes(passed=1)
+    assert r"note: \ud800" in result.stdout.str()

@@ -7,18 +7,22 @@ import inspect
 import os
 import re
 import sys
+from annotationlib import ForwardRef
 from collections.abc import Callable
 from functools import partial
-from io import BytesIO
+from io import BytesIO, IOBase
 from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any, Final
 
 from cloudpickle import Pickler
 
+from raftsim.base.signatures import annotations_of
+
 Importer = Callable[[str, str], Any]
 
 _MAIN_GUARD: Final = re.compile(rb"^if __name__ == .__main__.:", re.MULTILINE)
+_WRITE_ONLY_MODES: Final = ("a", "ab", "at", "w", "wb", "wt")  # A replay discards what it writes to such a file.
 
 
 class _FactoryPickler(Pickler):  # type: ignore[misc]
@@ -36,7 +40,25 @@ class _FactoryPickler(Pickler):  # type: ignore[misc]
                 return self._import_from_file, (file, value.__qualname__)
         elif isinstance(value, ModuleType) and type(value) is not ModuleType:  # cloudpickle rejects lazy modules.
             return importlib.import_module, (value.__name__,)
-        return super().reducer_override(value)
+        elif isinstance(value, ForwardRef):  # An unresolved annotation holds all of its module's globals.
+            return ForwardRef, (value.__forward_arg__,)
+        elif isinstance(value, IOBase) and getattr(value, "mode", "") in _WRITE_ONLY_MODES:
+            return open, (os.devnull, value.mode)  # type: ignore[attr-defined]
+        try:
+            return super().reducer_override(value)
+        except Exception:
+            if not isinstance(value, FunctionType):
+                raise
+            # cloudpickle evaluates annotations, which fails for a name that's only imported under TYPE_CHECKING.
+            return super().reducer_override(_with_string_annotations(value))
+
+
+def _with_string_annotations(function: FunctionType) -> FunctionType:
+    copy = FunctionType(function.__code__, function.__globals__, closure=function.__closure__)
+    for name in ("__module__", "__name__", "__qualname__", "__doc__", "__defaults__", "__kwdefaults__", "__dict__"):
+        setattr(copy, name, getattr(function, name))
+    copy.__annotations__ = annotations_of(function)
+    return copy
 
 
 def pickled(factory: object, import_from_file: Importer) -> bytes:

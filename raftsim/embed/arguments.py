@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import os
 import reprlib
 from collections.abc import Iterable, Mapping, Sequence
@@ -14,6 +13,7 @@ from raftsim.agent.config import AgentConfig, build
 from raftsim.agent.config_reachability import is_wildcard
 from raftsim.agent.config_sources import Layer, check_layer, resolve
 from raftsim.agent.import_state_machine import missing_methods
+from raftsim.base.signatures import signature_of
 from raftsim.machine.base import Machine
 from raftsim.machine.plain_class import MachineFactory, adapted
 from raftsim.machine.sessions import Sessions
@@ -38,7 +38,7 @@ def create_machine(factory: MachineFactory) -> Machine:
         raise ConfigError(f"machine: expected a class or a function, got an object of type {type(factory).__name__}")
     try:
         with suppress(ValueError):  # Some built-in callables have no signature.
-            inspect.signature(factory, follow_wrapped=False).bind()
+            signature_of(factory, follow_wrapped=False).bind()
     except TypeError as error:
         raise ConfigError(f"machine: can't be called without arguments: {error}") from None
     created = factory()

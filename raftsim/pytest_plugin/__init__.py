@@ -6,6 +6,7 @@ rest of raftsim isn't imported until a test uses one of the fixtures.
 - `pytest_live_cluster.py` and `pytest_virtual_time.py`, next to this package: the hooks, which `-p` selects by name.
   Like `virtual_state.py`, they're always loaded, so they import the simulator and the servers only inside functions.
 - `shell_variables.py`: always loaded, because it records the environment that pytest started with
+- `report_section.py`: always loaded, because both kinds of cluster add to a failed test's report
 - `redirect_notice.py`: always loaded, because pytest-xdist's main process prints the notice
 - `evidence_summary.py`, `scenario_files.py`: the hooks for property tests and scenario files, also always loaded
 - `installed_bytecode.py`: always loaded, to keep pytest from recompiling the rest of raftsim
@@ -14,12 +15,12 @@ rest of raftsim isn't imported until a test uses one of the fixtures.
 
 from __future__ import annotations
 
-import inspect
-
 import pytest
 
+from raftsim.base.signatures import signature_of
+
 # The fixtures need the stash from pytest 7 and the hook wrappers from pluggy 1.1.
-if hasattr(pytest, "StashKey") and "wrapper" in inspect.signature(pytest.hookimpl).parameters:
+if hasattr(pytest, "StashKey") and "wrapper" in signature_of(pytest.hookimpl).parameters:
     pytest_plugins = [
         "raftsim.pytest_live_cluster",
         "raftsim.pytest_virtual_time",

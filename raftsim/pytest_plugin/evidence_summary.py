@@ -30,7 +30,10 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, Any]:
     report = yield
     if call.when == "call" and (summaries := item.stash.get(_SUMMARIES, None)):
-        report.raftsim_evidence = summaries  # pytest-xdist passes a report's attributes on to the main process.
+        # pytest-xdist passes a report's attributes on to the main process, and ends the run if a string isn't UTF-8.
+        report.raftsim_evidence = [
+            [line.encode(errors="backslashreplace").decode() for line in summary] for summary in summaries
+        ]
         report.raftsim_tiers = sorted(item.stash[_TIERS])
     return report
 

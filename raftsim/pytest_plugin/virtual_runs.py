@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import os
 import shlex
 from collections.abc import Callable, Sequence
@@ -19,6 +18,7 @@ import pytest
 
 from raftsim.agent.import_state_machine import resolve_from
 from raftsim.base.input_files import is_input
+from raftsim.base.signatures import signature_of
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.pytest_plugin.virtual_state import (
     CLUSTER,
@@ -100,7 +100,7 @@ def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
 
 def _run_once(item: pytest.Function, test: Callable[..., Any], attempt: Attempt) -> ActionRecord:
     """Run the test with one seed, and return what its actions did before its fixtures were torn down."""
-    names = inspect.signature(test).parameters
+    names = signature_of(test).parameters
 
     @wraps(test)
     async def main(cluster: VirtualCluster) -> ActionRecord:

@@ -52,16 +52,7 @@ class FailureReport:
         self._last_event_s: dict[str, float] = {}  # server name -> time of the last event received from it
 
     def text(self) -> str:
-        """Describe the cluster's current state and save the trace.
-
-        This never raises, because an exception would mask the test's own failure.
-        """
-        try:
-            return self._text()
-        except Exception as error:  # noqa: BLE001 - the servers and their files could be in any state
-            return f"Can't get the state of the servers: {type(error).__name__}: {error}"
-
-    def _text(self) -> str:
+        """Describe the cluster's current state and save the trace."""
         for status in self._cluster.status():
             if status.raft is None and status.process == RUNNING:
                 self._cluster.nodes[status.name].wait(EXIT_WAIT_S)

@@ -5,7 +5,6 @@ If a name is missing, a test loses a feature but still runs, and its evidence ha
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Callable
 from contextlib import suppress
 from pkgutil import resolve_name
@@ -14,9 +13,11 @@ from typing import Any, Final
 import hypothesis.strategies
 from hypothesis.errors import HypothesisException, InvalidArgument
 
+from raftsim.base.signatures import signature_of
+
 MINIMUM: Final = (6, 46)  # Older versions import `sre_constants`, which Python 3.15 removed.
 # Older versions only select characters by category, and can't limit those that match a pattern.
-HAS_ALPHABETS: Final = "alphabet" in inspect.signature(hypothesis.strategies.from_regex).parameters
+HAS_ALPHABETS: Final = "alphabet" in signature_of(hypothesis.strategies.from_regex).parameters
 
 
 def require_minimum() -> None:

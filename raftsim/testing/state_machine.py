@@ -16,6 +16,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
 from raftsim.base.garbage_collection import rare_collections
+from raftsim.base.signatures import annotations_of
 from raftsim.base.tiers import PROTOCOL, Tier
 from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario import Head
@@ -163,6 +164,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
         require_minimum()
+        cls.__annotations__ = annotations_of(cls)  # Hypothesis reads every attribute, which would evaluate them.
         if cls.derive_calls:
             from raftsim.testing.derived_rules import add_derived_rules  # noqa: PLC0415 - imports msgspec
 

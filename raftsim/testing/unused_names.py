@@ -11,6 +11,7 @@ from dataclasses import fields
 from hypothesis import settings
 from hypothesis.strategies import SearchStrategy
 
+from raftsim.base.signatures import signature_of
 from raftsim.scenario.language.head_types import Head
 from raftsim.scenario.language.suggestions import intended
 from raftsim.testing.cluster_settings import ClusterSettings
@@ -52,7 +53,7 @@ def _advice(name: str, value: object, known: list[str], *, may_be_helper: bool) 
         return f"Use cluster_settings = ClusterSettings({meant}=...)"
     if meant := intended(name, Head.__annotations__):
         return f'Use head = {{"{meant}": ...}}'
-    if meant := intended(name, inspect.signature(settings.__init__).parameters):
+    if meant := intended(name, signature_of(settings.__init__).parameters):
         return f"Set {meant} in TestCase.settings"
     return ""
 

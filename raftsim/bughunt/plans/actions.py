@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from inspect import signature
 from typing import Any, Generic, TypeVar
 
+from raftsim.base.signatures import signature_of
 from raftsim.bughunt.plans.arguments import Parameters, Values, check_arguments, require_known
 
 _Result = TypeVar("_Result")
@@ -43,7 +43,7 @@ class Actions(dict[str, Action[_Result]]):
         """Return a decorator that adds a function under its own name."""
 
         def decorate(function: _Function) -> _Function:
-            declared = signature(function).parameters.values()
+            declared = signature_of(function).parameters.values()
             optional = frozenset(parameter.name for parameter in declared if parameter.default is not parameter.empty)
             self[function.__name__] = Action(function, {**self._shared, **parameters}, optional | self._optional)
             return function

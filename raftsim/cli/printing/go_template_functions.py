@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 import operator
 from collections.abc import Callable, Mapping
-from inspect import signature
 from typing import Any, Final
 
+from raftsim.base.signatures import signature_of
 from raftsim.cli.printing.go_fmt import kind, sprint, sprintf, text
 
 
@@ -106,7 +106,7 @@ FUNCTIONS: Final[Mapping[str, Callable[..., Any]]] = {
 def accepts(name: str, count: int) -> bool:
     """Return whether a function can be called with this many arguments."""
     try:
-        signature(FUNCTIONS[name]).bind(*range(count))
+        signature_of(FUNCTIONS[name]).bind(*range(count))
     except TypeError:
         return False
     return True
