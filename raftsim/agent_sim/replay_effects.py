@@ -1,11 +1,14 @@
 """Keeps a replay process from repeating the side effects of a user's module, which has already run in the test.
 
 This prevents accidents, such as a module that empties its output directory when it's imported. It isn't a sandbox.
+A file that's only opened for writing is usually a log, so the replay continues with the null device instead.
 """
 
 from __future__ import annotations
 
+import builtins
 import errno
+import io
 import logging
 import os
 import sys
@@ -31,22 +34,53 @@ class EffectGuard:
 
     def __init__(self) -> None:
         self.prevented = ""
+        self._discarded: set[str] = set()  # the files whose writes went to the null device
 
     def install(self) -> None:
         sys.dont_write_bytecode = True
         with suppress(OSError):
             tempfile.gettempdir()  # The first call writes a file, and libraries call it when they're imported.
         _discard_log_files()
+        self._discard_writes()
         sys.addaudithook(self._audit)
 
+    def _discard_writes(self) -> None:
+        open_file, open_descriptor = io.open, os.open
+
+        @wraps(open_file)
+        def open_with_null_device(file: Any, mode: str = "r", *arguments: Any, **options: Any) -> Any:
+            is_write_only = mode.strip("bt") in ("a", "w") and not isinstance(file, int)
+            return open_file(self._discard(file) if is_write_only else file, mode, *arguments, **options)
+
+        @wraps(open_descriptor)
+        def open_descriptor_with_null_device(path: Any, flags: int, *arguments: Any, **options: Any) -> int:
+            is_write_only = flags & os.O_WRONLY and not flags & os.O_EXCL
+            return open_descriptor(self._discard(path) if is_write_only else path, flags, *arguments, **options)
+
+        builtins.open = io.open = open_with_null_device
+        os.open = open_descriptor_with_null_device
+        os.fsync = lambda _: None  # type: ignore[assignment]  # It fails for the null device.
+
+    def _discard(self, path: Any) -> str:
+        if (file := _file_name(path)) not in _NULL_DEVICE:
+            self._discarded.add(file)
+        return os.devnull
+
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if effect := _effect_of(event, arguments):
+        effect = _effect_of(event, arguments)
+        if event == "open" and not isinstance(arguments[0], int) and _file_name(arguments[0]) in self._discarded:
+            effect = effect or "read a file after writing it"  # Both processes would see the test's data instead.
+        if effect:
             self.prevented = effect
             raise PermissionError(errno.EACCES, f"a replay may not {effect}")
 
 
+def _file_name(path: Any) -> str:
+    return os.path.abspath(os.fsdecode(path))
+
+
 def _discard_log_files() -> None:
-    """Point every log file at the null device. Logging is too common to give up the replay for it."""
+    """Give every `logging` handler the null device's name, so that it doesn't try to rotate its file."""
     initialize = logging.FileHandler.__init__
 
     @wraps(initialize)

@@ -19,11 +19,13 @@ from raftsim.scenario.model.target import InvariantBroken, Target, TargetError
 from raftsim.scenario.python_api import Cluster
 from raftsim.scenario.steps import run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
+from raftsim.scenario.steps.request_check import skipped_replay
 from raftsim.scenario.steps.run_context import Ended, OnOutput, OnState, RunContext
 from raftsim.scenario.steps.run_report import (
     EXPECTATION,
     INVALID,
     LIVENESS,
+    UNDECIDED,
     UNREACHABLE,
     VACUOUS,
     VIOLATED,
@@ -31,6 +33,7 @@ from raftsim.scenario.steps.run_report import (
 )
 from raftsim.scenario.steps.step_syntax import Syntax
 from raftsim.scenario.tiers import simulated_target, tier_problem
+from raftsim.sim.hash_seed_check import REPLAY
 from raftsim.sim.server_config import Observer
 
 _SIGNAL_EXIT_BASE: Final = 128  # Exit codes above 128 indicate a signal, which must terminate the whole process.
@@ -77,6 +80,8 @@ async def run_in_context(
         if scenario.program is not None:
             _run_program(context, scenario, scenario.program)
         await run_phases.finish(context, scenario)
+        if note := skipped_replay(context):
+            raise Ended(UNDECIDED, note, REPLAY)
     except Ended as end:
         report.verdict = end.verdict
         report.problem = end.problem

@@ -19,10 +19,11 @@ from raftsim.sim.machine_history import Replacement, describe_request, perform, 
 from raftsim.sim.sample_requests import plain_answer
 from raftsim.sim.state_audit import Budget, state_or_none
 
+REPLAY: Final = "replay"  # the name of this check
 NOT_REPLAYED: Final = "dependence on the hash seed wasn't checked"
 
 Work = bytes | tuple[Any, ...] | Replacement  # a command, a query, or an operator's restore
-Step = tuple[Any, bytes | None]  # a result, and the state after it if that was encoded
+Step = tuple[Any, bytes | None, bool]  # a result, the state after it if that was encoded, and whether it's an error
 
 
 @runtime_checkable
@@ -41,13 +42,16 @@ def hash_seed_dependence(new_machine: object, history: Mapping[int, Work]) -> st
         raise CannotReplay("the state machine has no name to import it by")
     plain = [(index, _plain(work)) for index, work in history.items()]
     first, second = new_machine.replay_elsewhere(plain)
-    for (index, work), (result, state), (expected, expected_state) in zip(history.items(), first, second, strict=False):
+    for (index, work), step, other_step in zip(history.items(), first, second, strict=False):
+        (result, state, is_error), (expected, expected_state, _) = step, other_step
         if result != expected and repr(result) != repr(expected):
             machine = new_machine()
             difference = f"the result is {result_text(machine, result)} instead of {result_text(machine, expected)}"
         elif state is not None and expected_state is not None and state != expected_state:
             machine = new_machine()
             difference = state_difference(machine, state, expected_state)
+        elif is_error:  # The command worked in this process, and the replay ends here.
+            raise CannotReplay(f"a command failed in the other processes: {result}")
         else:
             continue
         return (
@@ -80,12 +84,12 @@ def replay(machine: Machine, history: list[Any], shared_time: Callable[[], Abstr
             else:
                 result = perform(machine, index, Replacement(*work))
         except USER_ERRORS as error:
-            steps.append((describe_error(error), None))
+            steps.append((describe_error(error), None, True))
             break
         may_differ = not isinstance(work, dict) and not (adapter is not None and adapter.is_rejection(result))
         is_due = (may_differ and budget.allows_check()) or index == history[-1][0]
         state = state_or_none(machine) if is_due else None
-        steps.append((result, state and budget.spend(state)))
+        steps.append((result, state and budget.spend(state), False))
     return steps
 
 

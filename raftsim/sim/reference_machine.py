@@ -29,7 +29,7 @@ from raftsim.machine.differences import fingerprint_difference, result_text, sta
 from raftsim.machine.plain_class import adapter_in
 from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
 from raftsim.server.requests import BAD_RESULT, OK, Command
-from raftsim.sim.hash_seed_check import NOT_REPLAYED, hash_seed_dependence
+from raftsim.sim.hash_seed_check import NOT_REPLAYED, REPLAY, hash_seed_dependence
 from raftsim.sim.machine_history import History, Replacement, describe_request, perform, unwrap_result
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
 from raftsim.sim.skipped_snapshots import Checkpoints, Replay, Replica, is_restorable, reload
@@ -63,7 +63,7 @@ class Reference:
         self.error: BaseException | None = None
         self.invariants: dict[str, Callable[[Any], object]] = {}
         self.refusals: dict[str, str] = {}  # the first for each method and type of exception
-        self._skipped_replay = ""
+        self.skipped_replay = ""  # a note, if the latest replay in other processes was impossible
         self.versions = None if new_previous is None else Versions(new_previous, new_machine, self._fail, self.refusals)
         self._audit = StateAudit(self._machine, new_machine)
         self._adapter = adapter_in(self._machine)
@@ -99,7 +99,7 @@ class Reference:
 
     def notes(self) -> dict[str, str]:
         """Describe, by subject, each check that didn't cover the whole run or found something harmless."""
-        notes = {"replay": self._skipped_replay} if self._skipped_replay else {}
+        notes = {REPLAY: self.skipped_replay} if self.skipped_replay else {}
         if self._audit.harmless_loss:
             notes["rejection"] = self._audit.harmless_loss
         if self._audit.skipped:
@@ -235,21 +235,21 @@ class Reference:
             problem = f"a snapshot on {name} doesn't match the state at the time of the call"
             self._fail(name, f"{problem}. The snapshot method must copy the state before it returns or yields")
 
-    def check_hash_seeds(self, name: str) -> str:
+    def check_hash_seeds(self, name: str) -> bool:
         """Replay the commands in other processes, and report a difference for the server `name`.
 
-        Returns a note if the replay is impossible, and "" otherwise.
+        Returns whether any check has failed. An impossible replay sets `skipped_replay`, and then the run isn't a pass.
         """
         if self._has_failed or self._replayed_index == self.index:
-            return ""
+            return self._has_failed
         self._replayed_index = self.index
+        self.skipped_replay = ""
         try:
             if difference := hash_seed_dependence(self._new_machine, self._work):
                 self._fail(name, difference)
         except CannotReplay as error:
-            self._skipped_replay = f"{NOT_REPLAYED}: {error}"
-            return self._skipped_replay
-        return ""
+            self.skipped_replay = f"{NOT_REPLAYED}: {error}"
+        return self._has_failed
 
     def note_refusal(self, method: str, error: BaseException) -> None:
         """Record an exception that only refuses a request. It may be a bug, and a test may ignore the outcome."""

@@ -11,6 +11,7 @@ the history in `partial_history.py`, with the help of `deletions.py`. They inher
 
 A property test's cluster is in `tested_cluster.py`, and `examples.py` ties it to a Hypothesis example. The `evidence`
 modules report what a pass proved, and `unused_names.py` finds settings that have no effect.
+`unmarked_invariants.py` finds checks of a state machine that nothing calls.
 `hypothesis_versions.py` and `hypothesis_rules.py` have every use of Hypothesis's private names.
 `derived_rules.py` and `replica_invariants.py` test a custom state machine. `class_search/` first tests it without a
 cluster, and `first_calls.py` passes the results to the examples. With a previous version of the class,

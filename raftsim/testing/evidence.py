@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from raftsim.scenario.model.call_outcome import REJECTED
 from raftsim.server.requests import OK
+from raftsim.sim.hash_seed_check import REPLAY
 from raftsim.testing.derived_names import rule_name
 
 # The kinds of action
@@ -148,6 +149,8 @@ class Evidence:
         """Yield each of the user's rules, requests, faults, and checks that never had an effect."""
         yield from map(Gap, sorted(self.ignored_settings))
         yield from (Gap(message, is_skipped_check=True) for message in sorted(self.skipped_hooks))
+        if REPLAY in self.notes:  # A state machine's side effects may rule out the replay, so the pass isn't wrong.
+            yield Gap(self.notes[REPLAY])
         derived = {rule_name(method): tally for method, tally in self.class_calls.items() if tally.results}
         for rule, runs in self.rule_runs.items():
             if not runs and rule not in derived:

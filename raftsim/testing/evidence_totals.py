@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import sys
-import warnings
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Final
 
-from raftsim.base.errors import VacuousTestWarning
+from raftsim.base.vacuous_warning import warn_vacuous
 from raftsim.testing.evidence import Evidence, Location
 
 
@@ -69,26 +68,8 @@ def collecting(location: Location | None = None) -> Iterator[Totals]:
             totals.tiers |= evidence.tiers
             for gap in evidence.gaps():
                 where = evidence.locations.get(gap.source) or evidence.locations.get("") or location
-                _warn(f"{name}: {gap.message}" if name else gap.message, where, is_wrong_pass=gap.is_skipped_check)
+                message = f"{name}: {gap.message}" if name else gap.message
+                warn_vacuous(message, where, is_wrong_pass=gap.is_skipped_check)
     if outer is not None:
         outer.summaries += totals.summaries
         outer.tiers |= totals.tiers
-
-
-def _warn(message: str, location: Location, *, is_wrong_pass: bool) -> None:
-    """Give a warning. A filter that makes all warnings errors only fails the test if its pass is wrong."""
-    try:
-        warnings.warn_explicit(message, VacuousTestWarning, *location)
-    except VacuousTestWarning as warning:
-        if is_wrong_pass or _is_chosen_as_error(message):
-            raise
-        warnings.showwarning(warning, VacuousTestWarning, *location)
-
-
-def _is_chosen_as_error(message: str) -> bool:
-    """Return whether an "error" filter selects this warning by its class or its message."""
-    return any(
-        action == "error" and (pattern.match(message) if pattern else category is VacuousTestWarning)
-        for action, pattern, category, _, _ in warnings.filters
-        if issubclass(VacuousTestWarning, category)
-    )

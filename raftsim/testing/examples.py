@@ -122,7 +122,7 @@ def _show_line(line: Line) -> None:
 def _end_example(cluster: TestedCluster, test_name: str, outer_error: BaseException | None) -> None:
     try:
         if sys.exception() is outer_error:
-            cluster._check_final_states()  # A test that uses the `clusters` strategy may never call `verify`.
+            cluster._check_state_machine()  # A test that uses the `clusters` strategy may never call `verify`.
     finally:
         error = sys.exception()
         if error is outer_error:

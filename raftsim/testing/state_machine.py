@@ -61,6 +61,7 @@ from raftsim.testing.saved_failure import SAVED_FAILURE, replay_hint, shrink_in_
 from raftsim.testing.storms import KEYS, PREFIX, StormScope, generate_storm
 from raftsim.testing.strategies import fault_steps, membership_changes
 from raftsim.testing.tested_cluster import Step, TestedCluster
+from raftsim.testing.unmarked_invariants import unmarked_invariants
 from raftsim.testing.unused_names import unused_names
 from raftsim.testing.varied_setup import can_vary, varied_head
 from raftsim.testing.warning_locations import class_statement, locations
@@ -229,6 +230,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
         recorder.evidence.skipped_hooks.update(_skipped_hooks(cls))
         recorder.evidence.notes |= {note: note for note in _lost_features(self)}
         watch_replicas(self, cluster)
+        if (reference := cluster._context.target.reference) is not None:
+            recorder.evidence.skipped_hooks.update(unmarked_invariants(cls, reference.users_object()))
         hooks = [hook for hook in ("set_up", "check_final_state", "teardown") if not cls._has_built_in(hook)]
         recorder.evidence.locations = locations(cls, [*recorder.evidence.rule_runs, *hooks])
         if cls.previous_machine:

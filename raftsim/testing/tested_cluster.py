@@ -89,6 +89,16 @@ class TestedCluster(Cluster):
         for condition in self._scenario.expect:
             self._recorder.add_check("expect", condition.text)
 
+    def _warn_about_skipped_replay(self) -> None:
+        """The test's evidence gives one warning for all examples."""
+
+    def _check_state_machine(self) -> None:
+        """Run the checks of a custom state machine that end a run."""
+        self._check_final_states()
+        target = self._context.target
+        if target.reference is not None and target.reference.check_hash_seeds(target.names[0]):
+            self._context.view()  # This raises the violation.
+
     def _check_final_states(self) -> None:
         reference = self._context.target.reference
         if reference is not None and reference.check_final_states():

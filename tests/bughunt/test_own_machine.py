@@ -7,8 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.bughunt.swarm import swarm_run
 from raftsim.cli.main import main
+from raftsim.machine.sessions import Sessions
 from raftsim.scenario.language.yaml_output import read
+from tests.machine.tickets import Tickets
 
 pytestmark = pytest.mark.integration
 
@@ -65,6 +68,34 @@ def test_commands_detect_incomplete_snapshot(
 ) -> None:
     assert main(command.split()) == code
     assert re.search(expected, capsys.readouterr().out)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run leader-crash",
+        "sweep leader-crash -seeds=1..1",
+        "sweep swarm -storm=2s -seeds=1..1",
+        "explore",
+        "explore -json",
+    ],
+)
+def test_skipped_replay_is_undecided(project: Path, capsys: pytest.CaptureFixture[str], command: str) -> None:
+    on_import = "import pathlib; pathlib.Path('stale').unlink(missing_ok=True)"
+    (project / "cleaning.py").write_text(f"{(project / 'tickets.py').read_text()}\n{on_import}")
+    assert main([*command.split(), "-machine=cleaning.py:Tickets"]) == 3
+    output = " ".join(capsys.readouterr().out.split())
+    assert re.search("hash seed wasn't checked: .* may not change a file", output)
+    assert "PASS" not in output
+
+
+def test_swarm_replays_a_factory() -> None:
+    class Hashing(Tickets):
+        def apply(self, index: int, data: bytes) -> int:
+            return super().apply(index, data) + hash(data) % 1000
+
+    assert swarm_run.run(1, 2.0, machine=lambda: Sessions(Tickets())).verdict == "pass"
+    assert "two processes differ" in swarm_run.run(1, 2.0, machine=lambda: Sessions(Hashing())).text
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ from hypothesis import Phase, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from raftsim.agent.import_state_machine import GivenMachine
+from raftsim.base.errors import VacuousTestWarning
 from raftsim.bughunt.explore.machine_orders import explore_orders
 from raftsim.bughunt.swarm import swarm_run
 from raftsim.client import Client
@@ -106,7 +107,8 @@ def test_a_skipped_replay_is_noted(monkeypatch):
     cluster.send(Call(Bank.transfer, "alice", "bob", 1), within=5).unwrap()
     with monkeypatch.context() as patch:
         patch.setattr("sys.platform", "emscripten")
-        cluster.finish()
+        with pytest.warns(VacuousTestWarning, match="browser"):
+            cluster.finish()
     assert "browser" in lines[-1].text
 
 

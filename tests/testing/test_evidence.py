@@ -9,7 +9,8 @@ from hypothesis import Phase, assume, find, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, invariant, precondition, rule
 
-from raftsim.scenario import Cluster, Ended, RequestFailed
+from raftsim.replicated import command
+from raftsim.scenario import Cluster, Ended, InvariantBroken, RequestFailed
 from raftsim.testing import (
     ClusterSettings,
     ClusterStateMachine,
@@ -146,12 +147,28 @@ def test_exception_in_a_query_is_a_note(tier):
     assert "query raised KeyError: 'nobody' (Bank.balance at banks.py:" in note
 
 
-def test_skipped_replay_is_a_note():
+def test_skipped_replay_gets_a_warning():
     class LocalBank(Bank):
         LOCK = Lock()  # It can't be pickled.
 
-    [note] = run(with_rule(lambda cluster: cluster.call(Bank.transfer, "bob", "c", 1), machine=LocalBank))[2:]
-    assert "hash seed wasn't checked" in note
+    test = with_rule(lambda cluster: cluster.call(Bank.transfer, "bob", "c", 1), machine=LocalBank)
+    assert "hash seed wasn't checked" in warning_of(test)
+
+
+def test_example_that_never_verifies_is_replayed():
+    class Hasher(Bank):
+        @command
+        def hash_of(self, text: str) -> int:
+            return hash(text) % 1000
+
+    @settings(**SHORT, deadline=None)
+    @given(clusters(Hasher, nodes=3))
+    def check(cluster):
+        cluster.wait_for_leader()
+        cluster.call(Hasher.hash_of, "a")
+
+    with pytest.raises(InvariantBroken, match="two processes differ"):
+        check()
 
 
 def test_other_faults_do_not_hide_one_that_is_never_possible():
@@ -386,6 +403,6 @@ def test_simulate_notes_a_skipped_replay():
         await cluster.call(Bank.transfer, "bob", "c", 1)
 
     lock = Lock()  # It can't be pickled.
-    with collecting() as totals:
+    with collecting() as totals, pytest.warns(VacuousTestWarning, match="hash seed"):
         simulate(main, machine=lambda: lock and Bank())
     assert "hash seed wasn't checked" in totals.summaries[0][0]

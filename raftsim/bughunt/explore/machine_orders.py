@@ -27,33 +27,39 @@ class ExplorationResult:
     """The result of exploring a state machine.
 
     `count` is the number of sequences explored. `violation` describes the mismatch after the shortest failing sequence,
-    and is empty if there was none.
+    and is empty if there was none. `undecided` says why a check couldn't run, if there was no violation.
     """
 
     count: int
     complete: bool
     violation: str
+    undecided: str = ""
 
 
 def explore_orders(factory: Callable[[], Machine], entries: int, limit: int) -> ExplorationResult:
     """Explore every sequence of up to `entries` commands, stopping after `limit` sequences."""
     samples = Samples(factory())
     count = 0
+    undecided = ""
     orders = (order for length in range(entries + 1) for order in product(samples.commands, repeat=length))
     for order in islice(orders, limit):
         count += 1
         try:
-            violation = _audit(factory, samples, order) if count <= _AUDITED_ORDERS else ""
+            violation, skipped_replay = _audit(factory, samples, order) if count <= _AUDITED_ORDERS else ("", "")
+            undecided = undecided or skipped_replay
             violation = violation or _difference(factory, samples, order)
         except USER_ERRORS as error:
             violation = f"the state machine raised {describe_error(error)}"
         if violation:
             return ExplorationResult(count, complete=False, violation=violation)
-    return ExplorationResult(count, complete=next(orders, None) is None, violation="")
+    return ExplorationResult(count, complete=next(orders, None) is None, violation="", undecided=undecided)
 
 
-def _audit(factory: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:
-    """Run the commands and the queries on one replica, and return the first problem that the simulator would report."""
+def _audit(factory: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> tuple[str, str]:
+    """Run the commands and the queries on one replica.
+
+    Returns the first problem that the simulator would report, and the note about a skipped replay. Both may be empty.
+    """
     problems: list[str] = []
     reference = Reference(factory, lambda _, problem: problems.append(problem))
     replica = reference.compared("a replica")
@@ -62,7 +68,7 @@ def _audit(factory: Callable[[], Machine], samples: Samples, order: Sequence[byt
         if request != ANY_MACHINE and isinstance(result := sendable(_execute(replica, index, request)), Unsendable):
             problems.append(f"'{request_text(request)}': {result.problem}")
     reference.check_hash_seeds("a replica")
-    return f"after applying {_listed(order)}, {problems[0]}" if problems else ""
+    return f"after applying {_listed(order)}, {problems[0]}" if problems else "", reference.skipped_replay
 
 
 def _listed(order: Sequence[bytes]) -> str:

@@ -10,10 +10,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 from hashlib import blake2b
 from typing import Any, Final, Literal
 
 from raftsim import __version__
+from raftsim.agent.import_state_machine import GivenMachine, NamedMachine
 from raftsim.base.garbage_collection import rare_collections
 from raftsim.bughunt.plans.run_plan import RunPlan
 from raftsim.bughunt.swarm import client_requests, coverage, final_repair
@@ -30,6 +32,7 @@ from raftsim.check.violation import InvariantViolated, Violation, violation_mess
 from raftsim.machine.base import Machine
 from raftsim.server.requests import OK
 from raftsim.sim.clients import Clients
+from raftsim.sim.hash_seed_check import REPLAY
 from raftsim.sim.server_config import Observer
 from raftsim.sim.workload import ITEM
 from raftsim.storm.autopilot_rules import AutopilotRules
@@ -65,9 +68,10 @@ Verdict = Literal["pass", "violated", "undecided", "unrecoverable", "blocked"]
 class RunResult:
     """The result of a run. `failed_check` is the check that failed or was undecided, and `text` explains why.
 
-    Only the verdict `violated` indicates a bug. `undecided` means that the linearizability check was inconclusive.
-    `unrecoverable` means that the failure came after too many disks were lost to leave a quorum, and `text` lists those
-    disks. `blocked` means that a membership change depends on a server that failed right after confirming it.
+    Only the verdict `violated` indicates a bug. `undecided` means that the linearizability check was inconclusive, or
+    that other processes couldn't replay a custom state machine's commands. `unrecoverable` means that the failure came
+    after too many disks were lost to leave a quorum, and `text` lists those disks. `blocked` means that a membership
+    change depends on a server that failed right after confirming it.
 
     `facts` counts rare events, and `drawn` holds the run's random choices as plain data. A given seed always produces
     the same result, including `digest`.
@@ -210,6 +214,8 @@ class Execution:
         self._time = -1.0  # the time of the last event
         self._stamp = ""  # the formatted timestamp, cached because many events share it
         self._plan = plan
+        if machine is not None and not isinstance(machine, NamedMachine | GivenMachine):
+            machine = GivenMachine(partial(machine))  # Without `partial`, a class would get client sessions.
         self.setup = _setup(plan, machine)
         self._storm = Storm(plan.seed, self.setup, [self._hash_event, *observers], machine)
         self._closing = ClosingPhases(plan, self._storm)
@@ -276,10 +282,11 @@ class Execution:
             world.reference.check_hash_seeds(world.names[0])
             if world.violations:
                 raise InvariantViolated(world.violations[0])
-        if block is not None:
-            return "blocked", UNAVOIDABLE_BLOCK, str(block)
-        self._closing.test_recovered_cluster()
-        return "pass", "", ""
+        if block is None:
+            self._closing.test_recovered_cluster()
+        if world.reference is not None and world.reference.skipped_replay:
+            return "undecided", REPLAY, world.reference.skipped_replay
+        return ("pass", "", "") if block is None else ("blocked", UNAVOIDABLE_BLOCK, str(block))
 
     def _check_rules(self) -> None:
         """Raise InvariantViolated for a broken rule. This comes last, because any harm that it did matters more."""

@@ -13,9 +13,13 @@ def check_hash_seeds(context: RunContext) -> None:
     """Raise InvariantBroken if a simulated custom state machine behaves differently in a replay."""
     if (reference := context.target.reference) is not None:
         reference.check_final_states()
-        if note := reference.check_hash_seeds(context.target.names[0]):
-            context.say(note)
+        reference.check_hash_seeds(context.target.names[0])
         context.view()
+
+
+def skipped_replay(context: RunContext) -> str:
+    """Return why the latest `check_hash_seeds` couldn't replay the commands, or ""."""
+    return "" if context.target.reference is None else context.target.reference.skipped_replay
 
 
 def check_requests(context: RunContext) -> None:
@@ -27,6 +31,8 @@ def check_requests(context: RunContext) -> None:
             context.say(note)
     if context.target.samples is not None:
         check_hash_seeds(context)
+        if note := skipped_replay(context):
+            context.say(note)
         return  # The simulator has already compared a custom state machine's responses with a reference machine's.
     run_history = context.server_groups.history
     history = checkable_history(context.requests, context.client_operations())

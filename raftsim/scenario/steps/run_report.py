@@ -15,7 +15,7 @@ PASS: Final = "pass"
 VIOLATED: Final = "violated"  # an invariant or condition failed, a wait timed out, or a write was lost
 INVALID: Final = "invalid"  # a step couldn't run, for example because its selector matched no server
 VACUOUS: Final = "vacuous"  # a fault had no effect, so the run proves nothing
-UNDECIDED: Final = "unknown"  # a checker couldn't determine whether a client history is correct
+UNDECIDED: Final = "unknown"  # a check was inconclusive, or couldn't run
 STOPPED: Final = "stopped"  # the run was stopped before its last step, so some conditions weren't checked
 UNREACHABLE: Final = "unreachable"  # the cluster couldn't be started or reached
 

@@ -16,7 +16,7 @@ from raftsim.replicated.markers import marker_of
 from raftsim.replicated.methods import Method
 from raftsim.replicated.values import codec_of
 from raftsim.server.requests import OK, REFUSED
-from raftsim.sim.hash_seed_check import NOT_REPLAYED
+from raftsim.sim.hash_seed_check import NOT_REPLAYED, REPLAY
 from raftsim.testing.class_search.checked_instance import (
     CallFailed,
     CheckedInstance,
@@ -350,14 +350,14 @@ class _Search:
     def _replay(self) -> None:
         sequences, self._unreplayed = self._unreplayed, []
         for calls in sequences:
-            if self._findings.failure or "replay" in self._findings.notes:
+            if self._findings.failure or REPLAY in self._findings.notes:
                 return
             try:
                 replay_elsewhere(self._subject, calls)
             except CallFailed as error:
                 self._fail(calls, error, replays=True)
             except CannotReplay as error:
-                self._findings.notes["replay"] = f"{NOT_REPLAYED}: {error}"
+                self._findings.notes[REPLAY] = f"{NOT_REPLAYED}: {error}"
 
     def _fail(self, calls: list[EncodedCall], error: CallFailed, *, replays: bool) -> None:
         self._findings.failure = Shrinker(self._subject, self._scalars, Failure(calls, error), replays=replays).shrink()

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from raftsim.base.vacuous_warning import users_location, warn_vacuous
 from raftsim.check.server_errors import NoException
 from raftsim.check.violation import Violation
 from raftsim.scenario.model.target import InvariantBroken
@@ -23,6 +24,8 @@ def machine_checked(world: World) -> Iterator[None]:
         world.reference.check_hash_seeds(world.names[0])
         for note in world.reference.notes().values():
             evidence_totals.add_note(note)
+        if world.reference.skipped_replay:
+            warn_vacuous(world.reference.skipped_replay, users_location())
     finally:
         if world.violations:
             raise InvariantBroken(world.violations[0]) from world.error_behind(world.violations[0])
