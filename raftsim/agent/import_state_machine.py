@@ -73,7 +73,7 @@ def _replay(machine: str | MachineFactory, history: list[Any]) -> list[Any]:
         raise CannotReplay("a browser can't start processes")
     from raftsim.agent.replay_processes import WORKERS  # noqa: PLC0415 - the browser's archive omits it
 
-    return WORKERS.replay(machine, history, import_from_file)
+    return WORKERS.replay(machine, history)
 
 
 def is_machine_name(name: str) -> bool:

@@ -8,8 +8,8 @@ from __future__ import annotations
 import atexit
 import os
 import subprocess
-from collections.abc import Callable
 from contextlib import suppress
+from pkgutil import resolve_name
 from threading import Lock
 from typing import Any, Final
 
@@ -23,6 +23,8 @@ from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_erro
 _HASH_SEEDS: Final = (8, 38)
 # In 2001 and 2037. They differ in every unit, so even a command that only reads the year or the weekday differs.
 _UNIX_TIMES: Final = (981_173_106, 2_139_324_521)
+# It's looked up by name, because a worker can't import a mutant's copy of the package.
+_IMPORTER: Final = "raftsim.agent.import_state_machine:import_from_file"
 _IN_WORKER: Final = "_RAFTSIM_REPLAY_WORKER"
 
 
@@ -52,16 +54,11 @@ class _Workers:
         self._owner = 0, ""  # the process that started the workers, and the module that they imported
         self._lock = Lock()
 
-    def replay(
-        self, machine: str | MachineFactory, history: list[Any], importer: Callable[[str, str], Any]
-    ) -> list[Any]:
-        """Return each worker's steps. `machine` is a factory, or a name with an absolute path.
-
-        A worker calls `importer` with a path and a name, for each top-level name that the factory refers to.
-        """
+    def replay(self, machine: str | MachineFactory, history: list[Any]) -> list[Any]:
+        """Return each worker's steps. `machine` is a factory, or a name with an absolute path."""
         if _IN_WORKER in os.environ:
             raise CannotReplay("this process is already a replay")
-        source, sendable = _sendable(machine, importer)
+        source, sendable = _sendable(machine)
         with self._lock:
             try:
                 responses = self._exchange(source, msgpack.packb((sendable, history)))
@@ -92,14 +89,14 @@ class _Workers:
         self._owner = 0, ""
 
 
-def _sendable(machine: str | MachineFactory, importer: Callable[[str, str], Any]) -> tuple[str, str | bytes]:
+def _sendable(machine: str | MachineFactory) -> tuple[str, str | bytes]:
     """Return a state machine's module, and its name or its pickled factory. Raises CannotReplay."""
     if isinstance(machine, str):
         return machine.rpartition(":")[0], machine
     try:
         from raftsim.agent.pickled_factory import pickled, source_of  # noqa: PLC0415 - cloudpickle may be missing
 
-        return source_of(machine), pickled(machine, importer)
+        return source_of(machine), pickled(machine, resolve_name(_IMPORTER))
     except USER_ERRORS as error:
         raise CannotReplay(f"the factory can't be sent to another process: {describe_error(error)}") from None
 

@@ -19,6 +19,7 @@ from typing import Any, Final, NamedTuple
 
 from raftsim.base import system
 
+_RUN_WORKER: Final = "raftsim.base.child_interpreter:_run_worker"  # A mutant's copy has another `__name__`.
 _PROGRAM: Final = (
     "import json, sys; function, arguments, sys.path[:] = json.loads(sys.argv.pop()); "
     "import pkgutil; pkgutil.resolve_name(function)(*arguments)"
@@ -51,7 +52,7 @@ def launching_worker(function: str, *arguments: object) -> Iterator[WorkerLaunch
     responses = FileIO(read_fd)
     try:
         handle, inheritance = _share(write_fd)
-        command = python_command(f"{__name__}:_run_worker", handle, function, *arguments)
+        command = python_command(_RUN_WORKER, handle, function, *arguments)
         streams = {"stdin": subprocess.PIPE, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
         yield WorkerLaunch(command, streams | inheritance, responses)
     except BaseException:

@@ -3,11 +3,13 @@
 import os
 import sys
 import warnings
+from importlib import import_module
 from textwrap import dedent
 
 import pytest
 
 from raftsim.agent.replay_processes import WORKERS
+from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.scenario import Cluster, InvariantBroken
 from raftsim.testing import VacuousTestWarning
 
@@ -107,6 +109,18 @@ def test_writes_to_a_file_are_discarded(run, tmp_path, place, log):
     with pytest.raises(InvariantBroken, match="two processes differ"):
         run(on_import, f"IN_REPLAY and {place == 'on_apply'} and write(); {DEPENDS_ON_SEED}")
     assert (tmp_path / "log").read_text() == "data"
+
+
+@pytest.mark.integration
+def test_class_is_replayed_with_a_mutant(tmp_path, monkeypatch):
+    (tmp_path / "mutant_machine.py").write_text(SOURCE.format(pid=0, on_import="", on_apply=DEPENDS_ON_SEED))
+    monkeypatch.syspath_prepend(tmp_path)
+    scenario = package("commit-prior-term").module("scenario")
+    cluster = scenario.Cluster.simulated(machine=import_module("mutant_machine").Machine)
+    cluster.wait_for_leader()
+    assert cluster.command(b"a").ok
+    with pytest.raises(scenario.InvariantBroken, match="two processes differ"):
+        cluster.finish()
 
 
 def test_factory_that_refers_to_a_log_file_is_replayed(tmp_path):

@@ -56,6 +56,7 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         ("run scenarios/forgetful.yaml -seed=1", 1, INCOMPLETE_SNAPSHOT),
         ("run leader-crash -seed=1 -machine=tickets.py:Tickets", 0, "-machine=tickets.py:Tickets"),
         ("run leader-crash -seed=1 -machine=tickets.py:Forgetful", 1, INCOMPLETE_SNAPSHOT),
+        ("run leader-crash -seed=1 -machine=tickets.py:Tickets -mutant=commit-prior-term", 0, "PASS"),
         ("sweep scenarios/forgetful.yaml -seeds=1..1", 1, INCOMPLETE_SNAPSHOT),
         ("sweep swarm -storm=2s -seeds=4..5 -j=1 -machine=tickets.py:Forgetful", 1, INCOMPLETE_SNAPSHOT),
         ("explore -machine=tickets.py:Forgetful", 1, "after applying 'sell' .* 'sell' returned 1 instead of 2"),
