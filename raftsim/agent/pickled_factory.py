@@ -9,6 +9,7 @@ import re
 import sys
 from annotationlib import ForwardRef
 from collections.abc import Callable
+from enum import Enum
 from functools import partial
 from io import BytesIO, IOBase
 from pathlib import Path
@@ -18,6 +19,7 @@ from typing import Any, Final
 from cloudpickle import Pickler
 
 from raftsim.base.signatures import annotations_of
+from raftsim.replicated.annotations import own_annotations
 
 Importer = Callable[[str, str], Any]
 
@@ -45,19 +47,36 @@ class _FactoryPickler(Pickler):  # type: ignore[misc]
         elif isinstance(value, IOBase) and getattr(value, "mode", "") in _WRITE_ONLY_MODES:
             return open, (os.devnull, value.mode)  # type: ignore[attr-defined]
         try:
-            return super().reducer_override(value)
+            reduced = super().reducer_override(value)
         except Exception:
             if not isinstance(value, FunctionType):
                 raise
             # cloudpickle evaluates annotations, which fails for a name that's only imported under TYPE_CHECKING.
-            return super().reducer_override(_with_string_annotations(value))
+            return super().reducer_override(_with_annotations(value))
+        if (
+            isinstance(value, type)
+            and reduced is not NotImplemented
+            and len(reduced) > 2
+            and not issubclass(value, Enum)
+        ):
+            attributes, _ = reduced[2]
+            attributes.pop("__msgspec_cache__", None)  # It can't be pickled, and msgspec rebuilds it.
+            attributes["__annotations__"] = _annotations(value)  # cloudpickle drops those that are still deferred.
+        return reduced
 
 
-def _with_string_annotations(function: FunctionType) -> FunctionType:
+def _annotations(owner: Callable[..., object]) -> dict[str, Any]:
+    try:
+        return own_annotations(owner)
+    except Exception:  # noqa: BLE001 - only a replicated class needs the values
+        return dict(annotations_of(owner))
+
+
+def _with_annotations(function: FunctionType) -> FunctionType:
     copy = FunctionType(function.__code__, function.__globals__, closure=function.__closure__)
     for name in ("__module__", "__name__", "__qualname__", "__doc__", "__defaults__", "__kwdefaults__", "__dict__"):
         setattr(copy, name, getattr(function, name))
-    copy.__annotations__ = annotations_of(function)
+    copy.__annotations__ = _annotations(function)
     return copy
 
 

@@ -43,6 +43,7 @@ class Boundary:
     """
 
     def __init__(self, machine: Machine, on_error: OnError | None, *, copies_results: bool) -> None:
+        self.snapshot_error = ""  # why the last snapshot failed
         self._machine = machine
         self._on_error: OnError = on_error or (lambda _: None)
         self._copies_results = copies_results
@@ -118,9 +119,11 @@ class Boundary:
                     raise TypeError(f"snapshot must return an iterator of bytes, but a part is {type(part).__name__}")
                 yield bytes(part)
         except USER_ERRORS as error:
-            failure = MachineError(f"can't take a snapshot, so the log will grow: {describe_error(error)}", error)
+            self.snapshot_error = describe_error(error)
+            failure = MachineError(f"can't take a snapshot, so the log will grow: {self.snapshot_error}", error)
             self._on_error(failure)
             raise failure from error
+        self.snapshot_error = ""
 
 
 def has_list(value: object) -> bool:

@@ -53,6 +53,9 @@ class Adapter(Protocol):
     def show_result(self, result: object) -> str:
         """Format a result for a person."""
 
+    def fits_hints(self) -> bool:
+        """Return whether each value has its hint's type, and isn't shared. If not, a snapshot may be refused."""
+
     def fingerprint(self) -> bytes:
         """Encode the state much faster than `snapshot` does. Equal states may have different fingerprints."""
 

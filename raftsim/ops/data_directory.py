@@ -19,6 +19,7 @@ from raftsim.machine.acl_commands import describe
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.autopilot_config import AUTOPILOT, WithAutopilot
 from raftsim.machine.base import run_to_completion
+from raftsim.machine.class_defaults import INITIAL_STATE
 from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.replicated_config import ConfigKind
 from raftsim.machine.scheduler_config import SCHEDULER
@@ -87,6 +88,8 @@ def entry_contents(entry: Entry) -> dict[str, Any]:
     if entry.data.startswith(continuity.RECOVERY_PREFIX):
         recoveries, time_us = continuity.decode_recovery(entry.data)
         return {"CommandType": "recovery", "Body": {"Recoveries": recoveries, "MinIndex": time_us}}
+    if entry.data.startswith(INITIAL_STATE):
+        return {"CommandType": "initial", "Bytes": len(entry.data) - len(INITIAL_STATE)}
     if entry.data.startswith(_SESSION):
         return {"CommandType": "session", "Body": _plain(_unpacked(entry.data.removeprefix(_SESSION)))}
     match _unpacked(entry.data):

@@ -6,18 +6,20 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
 from raftsim.machine.base import InvalidRequest, Slices, run_to_completion
+from raftsim.machine.class_defaults import INITIAL_STATE, ClassDefaults
 from raftsim.machine.plain_class import Loss
 from raftsim.machine.user_errors import USER_ERRORS, describe_error
 from raftsim.replicated import methods
 from raftsim.replicated.capture import Capture
 from raftsim.replicated.decoded_calls import DecodedCalls
+from raftsim.replicated.exactness import fits_exactly
 from raftsim.replicated.examples import sample_requests
 from raftsim.replicated.fingerprint import check_fingerprint, fingerprint, read_fingerprint
 from raftsim.replicated.methods import QUERY, Method
 from raftsim.replicated.rejections import lost_in_transit
 from raftsim.replicated.schema import methods_of
 from raftsim.replicated.snapshot_reader import SnapshotReader
-from raftsim.replicated.values import codec_of, pack, to_plain
+from raftsim.replicated.values import codec_of, pack, to_plain, to_tagged, unpack
 
 _SHOWN_BYTES: Final = 200
 
@@ -32,6 +34,8 @@ class ClassAdapter:
         self._capture: Capture | None = None  # the snapshot of the current state, if one has been requested
         self._decoded = DecodedCalls()
         self._report_loss: Callable[[Loss], None] | None = None
+        self.class_defaults = ClassDefaults(self._encode_initial_state)
+        self._initial_state: tuple[bytes, Any, bool] | None = None  # a command, and what `_decode_initial_state` found
 
     @property
     def sample_requests(self) -> list[bytes | tuple[Any, ...]]:
@@ -48,17 +52,61 @@ class ClassAdapter:
     def decode_ahead(self, request: bytes | tuple[Any, ...], *, is_committed: bool) -> Slices[None]:
         """See `machine.base.DecodeAhead`."""
         call = _call_in(request)
-        if call is not None and not self._decoded.has(call, is_committed=is_committed):
+        if is_committed and call is not None and call.startswith(INITIAL_STATE):
+            yield from self._decode_initial_state(call)
+        elif call is not None and not self._decoded.has(call, is_committed=is_committed):
             method, encoded = self._parse(request)
             arguments = yield from method.decoder.decode_in_slices(encoded, is_committed=is_committed)
             self._decoded.add(call, arguments, is_committed=is_committed)
 
     def apply(self, _index: int, data: bytes) -> Any:
-        method, arguments = self._parse(data)
         if self._capture is not None:
             self._capture.finish()
             self._capture = None
+        defaults = self.class_defaults
+        if data.startswith(INITIAL_STATE):
+            if self._initial_state is None or self._initial_state[0] != data:
+                run_to_completion(self._decode_initial_state(data))
+            assert self._initial_state is not None
+            (_, self.state, defaults.need_snapshot), self._initial_state = self._initial_state, None
+            defaults.are_unused = False
+            return None
+        method, arguments = self._parse(data)
+        if defaults.are_unused:
+            defaults.are_unused, defaults.need_snapshot = False, True
         return self._run(method, data, arguments)
+
+    def _encode_initial_state(self, max_bytes: int) -> Slices[bytes]:
+        """The snapshot that follows a command without a state reports why it can't be saved."""
+        capture, command = Capture(self.state), bytearray(INITIAL_STATE)
+        while not capture.is_complete:
+            if capture.size_bytes > 2 * max_bytes:
+                return INITIAL_STATE
+            capture.advance()
+            yield
+        try:
+            for part in capture.read_in_slices():
+                command += part
+                yield
+        except USER_ERRORS:
+            return INITIAL_STATE
+        return bytes(command) if len(command) <= max_bytes else INITIAL_STATE
+
+    def _decode_initial_state(self, command: bytes) -> Slices[None]:
+        # Keep the factory's own instance if possible, because it may have attributes that aren't fields.
+        if command == INITIAL_STATE or command == (yield from self._encode_initial_state(len(command))):
+            self._initial_state = command, self.state, command == INITIAL_STATE
+            return
+        try:
+            reader = SnapshotReader([command.removeprefix(INITIAL_STATE)])
+            state = yield from self._read(reader, keeps=True)
+        except ValueError as error:
+            raise InvalidRequest(f"{self._class.__name__} can't read the cluster's initial state: {error}") from error
+        self._initial_state = command, state, self._lacks_fields(reader)
+
+    def _lacks_fields(self, reader: SnapshotReader) -> bool:
+        """A snapshot with a new `state_version` would prevent a rollback, so that one isn't hurried."""
+        return not reader.has_all_fields and reader.version == self._class.state_version
 
     def prepare_to_apply(self) -> bool:
         """See `machine.base.apply_preparation`."""
@@ -100,11 +148,12 @@ class ClassAdapter:
 
     def check_class_snapshot(self, state: Iterable[bytes]) -> Slices[None]:
         """See `machine.base.snapshot_check`."""
-        yield from self._read(SnapshotReader(state), keeps=False)
+        yield from self._read(SnapshotReader(state, allows_tags=self.class_defaults.allows_tags), keeps=False)
 
     def _load(self, reader: SnapshotReader) -> Slices[None]:
         self.state = yield from self._read(reader, keeps=True)
         self._capture = None
+        self.class_defaults.are_unused, self.class_defaults.need_snapshot = False, self._lacks_fields(reader)
 
     def _read(self, reader: SnapshotReader, *, keeps: bool) -> Slices[Any]:
         cls = self._class
@@ -116,7 +165,8 @@ class ClassAdapter:
             if reader.version == cls.state_version or not _has_upgrade(cls):
                 return (yield from reader.read(cls, keeps=keeps))
             fields = yield from reader.read(dict[str, Any])
-            return codec_of(cls).from_plain_exactly(to_plain(cls.upgrade_state(reader.version, fields)))
+            codec, upgraded = codec_of(cls), cls.upgrade_state(reader.version, fields)
+            return codec.from_plain_exactly(unpack(pack(to_tagged(upgraded, codec.shape))))
         except ValueError, MemoryError:
             raise
         except USER_ERRORS as error:
@@ -167,6 +217,12 @@ class ClassAdapter:
 
     def show_result(self, result: object) -> str:
         return methods.show_response(result)
+
+    def fits_hints(self) -> bool:
+        try:
+            return run_to_completion(fits_exactly(self.state, codec_of(self._class).shape))
+        except USER_ERRORS:
+            return False
 
     def fingerprint(self) -> bytes:
         return fingerprint(self.state)

@@ -34,14 +34,16 @@ _ENCODER: Final = msgspec.json.Encoder(enc_hook=encode_collection)
 class ArgumentDecoder:
     """Returns new objects for one method's arguments. Raises InvalidRequest.
 
-    A call that `is_committed` is exempt from the limits, because an earlier release or class may have accepted it.
+    A call that `is_committed` is exempt from the limits, because an earlier release or class may have accepted it. If
+    such a call is invalid, the `fallback` decodes it, because raftsim 0.6.0 accepted anything for a type variable.
     """
 
     def __init__(self, name: str, parameters: Sequence[inspect.Parameter], shapes: Mapping[str, Shape]) -> None:
+        self.fallback: ArgumentDecoder | None = None
         self._name = name
         self._shapes = shapes
         self._defaults = {each.name: each.default for each in parameters if each.default is not each.empty}
-        fields = [(name, shape.hint, self._field(name)) for name, shape in shapes.items()]
+        fields = [(name, shape.msgspec_hint, self._field(name)) for name, shape in shapes.items()]
         struct = msgspec.defstruct(name, fields, kw_only=True, forbid_unknown_fields=True)
         self._decoder = msgspec.json.Decoder(struct, dec_hook=decode_json_collection)
         self._has_records = any(shape.has_records for shape in shapes.values())
@@ -58,7 +60,7 @@ class ArgumentDecoder:
             for name, shape in () if is_committed else self._shapes.items():
                 shape.check([arguments[name]], name)
         except _ERRORS as error:
-            raise self._invalid(error) from None
+            return self._fallback_for(error, is_committed=is_committed).decode(data, is_committed=True)
         return arguments
 
     def decode_in_slices(self, data: bytes, *, is_committed: bool) -> Slices[dict[str, Any]]:
@@ -70,7 +72,8 @@ class ArgumentDecoder:
             cursor.require_end()
             arguments = {name: given[name] if name in given else self._default(name) for name in self._shapes}
         except _ERRORS as error:
-            raise self._invalid(error) from None
+            fallback = self._fallback_for(error, is_committed=is_committed)
+            return (yield from fallback.decode_in_slices(data, is_committed=True))
         return arguments
 
     def _field(self, name: str) -> Any:
@@ -88,8 +91,10 @@ class ArgumentDecoder:
             raise ValueError(f"Object contains unknown field `{name}`")
         return self._shapes[name]
 
-    def _invalid(self, error: Exception) -> InvalidRequest:
-        return InvalidRequest(f"invalid arguments for {self._name}: {error!s:.200}")
+    def _fallback_for(self, error: Exception, *, is_committed: bool) -> ArgumentDecoder:
+        if self.fallback is None or not is_committed:
+            raise InvalidRequest(f"invalid arguments for {self._name}: {error!s:.200}") from None
+        return self.fallback
 
 
 def is_large(data: bytes) -> bool:
@@ -177,7 +182,7 @@ class _SlicedReader:
 
 @lru_cache(maxsize=1024)
 def _decoder_for(shape: Shape) -> msgspec.json.Decoder[Any]:
-    return msgspec.json.Decoder(shape.hint, dec_hook=decode_json_collection)
+    return msgspec.json.Decoder(shape.msgspec_hint, dec_hook=decode_json_collection)
 
 
 @lru_cache(maxsize=1024)

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import zip_longest
 from threading import Lock
-from typing import Final, SupportsBytes
+from typing import Any, Final, SupportsBytes
 
+from raftsim.machine.base import Slices
 from raftsim.machine.user_errors import USER_ERRORS
-from raftsim.replicated.snapshot_format import copy_state
+from raftsim.replicated.exactness import difference, fits_exactly
+from raftsim.replicated.snapshot_format import Doubtful, copy_state
+from raftsim.replicated.snapshot_reader import SnapshotReader
+from raftsim.replicated.values import codec_of
 
 _WAIT_S: Final = 0.005
 
@@ -15,22 +20,26 @@ _WAIT_S: Final = 0.005
 class Capture:
     """A snapshot in progress. Both the server and the threads that read it can advance it.
 
-    The state must not change until `is_complete`. Only readers get an exception if it can't be copied.
+    The state must not change until `is_complete`. Only readers get an exception if it can't be copied, or if it
+    wouldn't be restored exactly.
     """
 
-    def __init__(self, state: object) -> None:
+    def __init__(self, state: Any) -> None:
         self.is_complete = False
-        self._pending = copy_state(state)
+        self.size_bytes = 0  # roughly, of what has been copied
+        self._class = state.__class__
+        self._pending = self._copy(state)
         self._parts: list[list[SupportsBytes]] = []
+        self._is_compared = False
         self._error: BaseException | None = None
         self._lock = Lock()
 
     def advance(self) -> None:
-        """Copy one part, or wait briefly while another thread does."""
+        """Copy or check one part, or wait briefly while another thread does."""
         if not self._lock.acquire(timeout=_WAIT_S):
             return
         try:
-            self._parts.append(next(self._pending))
+            next(self._pending)
         except StopIteration:
             self.is_complete = True
         except USER_ERRORS as error:
@@ -44,8 +53,60 @@ class Capture:
             self.advance()
 
     def read(self) -> Iterator[bytes]:
+        """Yield the snapshot's parts. If this raises after the last one, they must be discarded."""
+        return filter(None, self.read_in_slices())
+
+    def read_in_slices(self) -> Iterator[bytes]:
+        """Like `read`, but also yield b"" between the slices of a check."""
         self.finish()
         if self._error is not None:
             raise self._error
+        if self._is_compared or not hasattr(self._class, "__post_init__"):
+            yield from map(_joined, self._parts)
+            return
+        parts = []
         for part in self._parts:
-            yield b"".join(map(bytes, part))
+            parts.append(_joined(part))
+            yield parts[-1]
+        for _ in _check_post_init(self._class, parts):
+            yield b""
+
+    def _copy(self, state: Any) -> Slices[None]:
+        is_doubtful = False
+        for part in copy_state(state):
+            self._parts.append(part)
+            self.size_bytes += sum(map(len, part))  # type: ignore[arg-type]
+            is_doubtful = is_doubtful or Doubtful in map(type, part)
+            yield
+        if not is_doubtful and (yield from fits_exactly(state, codec_of(self._class).shape)):
+            return
+        # A `__post_init__` may restore a type or the sharing, which only a copy shows.
+        for part in self._parts:
+            part[:] = [_joined(part)]
+            yield
+        restored = yield from SnapshotReader(map(_joined, self._parts)).read(self._class)
+        yield from _require_no_difference(state, restored)
+        self._is_compared = True
+
+
+def _check_post_init(cls: Any, parts: list[bytes]) -> Slices[None]:
+    """Check the replicated class's own `__post_init__`, given the snapshot of a state that fits its hints exactly.
+
+    The snapshot can stand in for such a state, so commands don't have to wait.
+    """
+    restored = yield from SnapshotReader(parts).read(cls)
+    is_unchanged = yield from fits_exactly(restored, codec_of(cls).shape)
+    for part, expected in zip_longest(copy_state(restored), parts) if is_unchanged else ():
+        is_unchanged = is_unchanged and part is not None and _joined(part) == expected
+        yield
+    if not is_unchanged:
+        yield from _require_no_difference((yield from SnapshotReader(parts).read_fields(cls)), restored)
+
+
+def _require_no_difference(state: object, restored: object) -> Slices[None]:
+    if problem := (yield from difference(state, restored)):
+        raise ValueError(problem)
+
+
+def _joined(part: list[SupportsBytes]) -> bytes:
+    return b"".join(map(bytes, part))

@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any, ClassVar, TypeVar, overload
 
 from raftsim.machine.base import Machine
+from raftsim.replicated.inherited import track_generic_methods
 from raftsim.replicated.markers import ATTRIBUTE, Marker
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -25,6 +26,10 @@ class Replicated:
 
     state_version: ClassVar[int] = 1
     """The version of the fields. Raise it when older snapshots need `upgrade_state`."""
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        track_generic_methods(cls)
 
     @classmethod
     def upgrade_state(cls, version: int, fields: dict[str, Any]) -> dict[str, Any]:  # noqa: ARG003

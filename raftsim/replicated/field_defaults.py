@@ -86,7 +86,8 @@ def _drop(stored: Any, kept: Any, table: _Table) -> None:
         for key, item in list(stored.items()):
             if key in kept:
                 _drop(item, kept[key], table)
-            elif defaults.get(key) == pack(item):  # Unlike `==`, this tells 0 from False, and 0.0 from -0.0.
+            elif defaults.get(key) == pack(codec_of(Any).to_draft(item)):
+                # Unlike `==`, this tells 0 from False, and 0.0 from -0.0.
                 del stored[key]
     elif isinstance(stored, list) and isinstance(kept, list | tuple):
         for item, kept_item in zip(stored, kept, strict=False):
@@ -100,7 +101,8 @@ def _packed_table(hint: Any) -> bytes:
         packed = {}
         for name, default in defaults_of(shape.cls, is_state=False).items() if is_dataclass(shape.cls) else ():
             with suppress(TypeError, ValueError):
-                packed[name] = pack(codec_of(shape.part_at(name).hint).to_plain(default))
+                codec = codec_of(shape.part_at(name).hint)
+                packed[name] = pack(codec.normalize(unpack(pack(codec.to_draft(default))), exactly=False))
         shared = table.get(shape.names, packed)  # Two classes can have the same fields with different defaults.
         table[shape.names] = {name: default for name, default in packed.items() if shared.get(name) == default}
     rows = [row for row in table.items() if row[1]]

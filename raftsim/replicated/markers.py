@@ -12,6 +12,7 @@ ATTRIBUTE: Final = "__replicated__"
 class Marker:
     is_command: bool
     raises: tuple[type[Exception], ...]
+    cls: type | None = None  # the class that a generic class's method was looked up on
 
 
 def marker_of(function: object) -> Marker | None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import inspect
 import json
+from annotationlib import Format
 from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
 from math import isfinite
@@ -19,7 +20,7 @@ from raftsim.machine.base import InvalidRequest
 from raftsim.machine.results import Unsendable
 from raftsim.machine.user_errors import USER_ERRORS, code_location, describe_error
 from raftsim.replicated.arguments import ArgumentDecoder
-from raftsim.replicated.hints import hints_of
+from raftsim.replicated.hints import Hints
 from raftsim.replicated.markers import marker_of
 from raftsim.replicated.rejections import pack_rejection, show_rejection, unpack_rejection
 from raftsim.replicated.values import Codec, codec_of, pack, scalars_in, to_plain, unpack
@@ -43,23 +44,29 @@ class Method:
         self.is_command = marker.is_command
         self.location = code_location(code, code.co_firstlineno)
         self._raises = marker.raises
-        _, *parameters = inspect.signature(function).parameters.values()
+        _, *parameters = inspect.signature(function, annotation_format=Format.STRING).parameters.values()
         for parameter in parameters:
             if parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
                 raise TypeError(f"{self.location}: the parameter {parameter.name} must be a single, named argument")
         self._signature = inspect.Signature(parameters)
-        self.parameters = {parameter.name: self._codec(parameter.name) for parameter in parameters}
-        self._result = self._codec("return")
+        # A generic class's method is a copy (see inherited.py).
+        declared = function if marker.cls is None else vars(function)["__wrapped__"]
+        hints = Hints(marker.cls, declared)
+        self.parameters = {parameter.name: self._codec(hints, parameter.name) for parameter in parameters}
+        self._result = self._codec(hints, "return")
         shapes = {name: codec.shape for name, codec in self.parameters.items()}
         self.decoder = ArgumentDecoder(self.name, parameters, shapes)
+        if marker.cls is not None:
+            untyped = Hints(marker.cls, declared, ignores_arguments=True)
+            shapes = {name: self._codec(untyped, name).shape for name in shapes}
+            self.decoder.fallback = ArgumentDecoder(self.name, parameters, shapes)
 
-    def _codec(self, name: str) -> Codec:
-        hints = hints_of(self.function)
+    def _codec(self, hints: Hints, name: str) -> Codec:
         subject = "the result" if name == "return" else name
         if name not in hints:
             raise TypeError(f"{self.location}: {subject} needs a type hint")
         try:
-            return codec_of(hints[name])
+            return codec_of(hints.resolved(name))
         except TypeError as error:
             raise TypeError(f"{self.location}: {subject}: {error}") from None
 

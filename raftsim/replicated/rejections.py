@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
+from functools import lru_cache
 from typing import Any
 
 from raftsim.machine.differences import type_difference
 from raftsim.machine.plain_class import Loss
 from raftsim.machine.user_errors import USER_ERRORS
-from raftsim.replicated.hints import hints_of
+from raftsim.replicated.hints import Hints
 from raftsim.replicated.values import SCALARS, codec_of, pack, to_plain, unpack
 
 
@@ -50,7 +51,8 @@ def show_rejection(data: bytes) -> str:
 
 def lost_in_transit(error: Exception) -> Loss | None:
     """Describe the first value that a caller wouldn't get back as it was, if there is one."""
-    kind, attributes = type(error), _attributes(error)
+    kind: Any = type(error)
+    attributes = _attributes(error)
     if SCALARS.issuperset(map(type, (*error.args, *attributes.values()))) and not _has_hints(kind):
         return None  # This is the usual case, and tests check every call.
     received = unpack_rejection(pack_rejection(error), (kind,))
@@ -88,8 +90,9 @@ def _advice(kind: type[Exception], name: str, value: object, copy: object) -> st
     annotation = f"`{name}: {_hint_text(value)}`"
     if kind.__module__ == "builtins":
         return f"{loss}. Pass only strings and numbers, or raise your own subclass with the annotation {annotation}"
+    hints = Hints(kind)
     try:
-        is_annotated = name in hints_of(kind)
+        is_annotated = name in hints and hints.resolved(name) is not None
     except TypeError as error:
         return f"{loss}. The class's annotations can't be resolved: {error}"
     fix = "Change the annotation to" if is_annotated else "Add the annotation"
@@ -124,18 +127,20 @@ def _slots(kind: type) -> list[str]:
     return [field.name for field in fields(kind)] if is_dataclass(kind) and "__slots__" in vars(kind) else []
 
 
-def _has_hints(kind: type) -> bool:
-    return any(getattr(base, "__annotations__", None) for base in kind.__mro__)
+@lru_cache(maxsize=1024)
+def _has_hints(kind: Any) -> bool:
+    return any(Hints(kind))
 
 
-def _hint(kind: type, name: str) -> Any:
-    try:
-        return hints_of(kind).get(name, Any)
-    except TypeError:
-        return Any
+@lru_cache(maxsize=1024)
+def _hint(kind: Any, name: str) -> Any:
+    """A rejection must reach its caller even if a hint is wrong. `lost_in_transit` reports the consequence."""
+    with suppress(KeyError, TypeError):
+        return Hints(kind).resolved(name)
+    return Any
 
 
-def _typed(kind: type, name: str, plain: Any) -> Any:
+def _typed(kind: Any, name: str, plain: Any) -> Any:
     with suppress(TypeError, ValueError):
         return codec_of(_hint(kind, name)).from_plain(plain)
     return plain

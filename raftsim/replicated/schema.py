@@ -6,9 +6,9 @@ import inspect
 from collections.abc import MutableMapping, MutableSequence, MutableSet
 from dataclasses import fields, is_dataclass
 from functools import lru_cache
-from typing import ClassVar, get_origin
 
-from raftsim.replicated.hints import hints_of
+from raftsim.replicated.hints import Hints, field_hints_of
+from raftsim.replicated.inherited import GenericMethod
 from raftsim.replicated.markers import marker_of
 from raftsim.replicated.methods import Method, method_of
 from raftsim.replicated.values import codec_of
@@ -18,13 +18,16 @@ from raftsim.replicated.values import codec_of
 def methods_of(cls: type) -> dict[str, Method]:
     """Return the commands and queries by name. Raises TypeError if the class can't be replicated."""
     _check_fields(cls)
-    methods = {}
+    functions = {}
     for base in reversed(cls.__mro__):
         for name, value in vars(base).items():
-            if marker_of(value) is not None:
-                methods[name] = method_of(value)
-            elif name in methods:
+            if isinstance(value, GenericMethod):
+                functions[name] = value.__get__(None, cls)
+            elif marker_of(value) is not None:
+                functions[name] = value
+            elif name in functions:
                 raise TypeError(f"{base.__name__}.{name} overrides a command or query, so it needs the same decorator")
+    methods = {name: method_of(function) for name, function in functions.items()}
     if not any(method.is_command for method in methods.values()):
         raise TypeError(f"{cls.__name__} has no @command method")
     return methods
@@ -33,20 +36,20 @@ def methods_of(cls: type) -> dict[str, Method]:
 def _check_fields(cls: type) -> None:
     if not is_dataclass(cls):
         raise TypeError(f"{cls.__name__} needs the @dataclass decorator")
-    hints = hints_of(cls)
+    hints = Hints(cls)
     names = {field.name for field in fields(cls)}
     # As a field, the version would be restored from old data, which would then be upgraded again.
     if "state_version" in names or type(getattr(cls, "state_version", None)) is not int:
         raise TypeError(
             f"{cls.__name__}.state_version must be an integer without a type hint, so that it isn't a field"
         )
-    for name, hint in hints.items():
-        if name in names:
-            try:
-                codec_of(hint)
-            except TypeError as error:
-                raise TypeError(f"{cls.__name__}.{name}: {error}") from None
-        elif (get_origin(hint) or hint) is not ClassVar and name != "_":
+    for name, hint in field_hints_of(cls).items():
+        try:
+            codec_of(hint)
+        except TypeError as error:
+            raise TypeError(f"{cls.__name__}.{name}: {error}") from None
+    for name in hints:
+        if name not in names and name != "_" and not hints.is_class_variable(name):
             raise TypeError(f"{cls.__name__}.{name} isn't a field, so snapshots would lose it. Is @dataclass missing?")
     for name, value in inspect.getmembers_static(cls):
         is_constant = name in hints or name.isupper() or name.startswith("__")

@@ -9,14 +9,15 @@ from enum import Enum, auto
 from functools import cached_property
 from itertools import chain
 from operator import attrgetter
-from types import NoneType, UnionType
-from typing import Annotated, Any, Final, TypeVar, Union, get_args, get_origin
+from types import NoneType
+from typing import Annotated, Any, Final, get_args, get_origin
 
 from msgspec import inspect as types
 
 from raftsim.replicated.bounds import Between
-from raftsim.replicated.hints import builtin_equivalent, field_hints_of, unaliased
+from raftsim.replicated.hints import Recursion, builtin_equivalent, field_hints_of, is_union, unaliased
 from raftsim.replicated.scalars import SCALAR_TYPES, check_decimal, check_range
+from raftsim.replicated.twins import decoded_as, for_msgspec
 
 
 class Form(Enum):
@@ -42,10 +43,10 @@ _CONTAINERS: Final[dict[type, type]] = {
 
 
 class Shape:
-    """Describes a hint and every type inside it. Raises TypeError if one isn't supported.
+    """Describes a resolved hint and every type inside it. Raises TypeError if one isn't supported.
 
     `info` is msgspec's description, with the constraints of `Meta`. `cls` is the class of the decoded values, and
-    `names` are the fields of a record or a named tuple.
+    `names` are the fields of a record or a named tuple. Give msgspec the `msgspec_hint`, with a decoding hook.
     """
 
     def __init__(self, hint: Any, records: list[Shape] | None = None) -> None:
@@ -53,10 +54,11 @@ class Shape:
         self.hint = hint
         self.bare_hint, metadata = _without_metadata(hint)
         self.between: Between | None = None
-        self.info = _info(hint, self.bare_hint)
+        self.msgspec_hint = for_msgspec(hint)
+        self.info = _info(self.msgspec_hint, self.bare_hint)
         self.cls = _class_of(self.bare_hint, self.info)
         self.names: tuple[str, ...] = tuple(field.name for field in getattr(self.info, "fields", ()))
-        if self.names:
+        if self.names or isinstance(hint, Recursion):
             records.append(self)
         self.form, inner = self._inner_hints(metadata)
         self.parts: list[Shape] = [_shape(part, records) for part in inner]
@@ -69,12 +71,12 @@ class Shape:
 
     def _inner_hints(self, metadata: tuple[Any, ...]) -> tuple[Form, Iterable[Any]]:
         info, arguments = self.info, get_args(builtin_equivalent(self.bare_hint))
-        if get_origin(self.bare_hint) in (Union, UnionType):
+        if is_union(self.bare_hint):
             return Form.UNION, [_annotated(choice, metadata) for choice in arguments]
         if isinstance(info, types.DataclassType | types.TypedDictType | types.NamedTupleType):
             hints = field_hints_of(self.bare_hint)
             form = Form.TUPLE if isinstance(info, types.NamedTupleType) else Form.RECORD
-            return form, [hints.get(name, Any) for name in self.names]
+            return form, [hints[name] for name in self.names]
         if isinstance(info, types.TupleType):
             return Form.TUPLE, arguments
         if isinstance(info, types.CollectionType):
@@ -114,6 +116,27 @@ class Shape:
         return self.contains(types.DataclassType, types.TypedDictType, types.NamedTupleType)
 
     @cached_property
+    def is_any(self) -> bool:
+        """msgspec treats a union with `Any` as `Any`."""
+        return any(part.is_any for part in self.parts) if self.form is Form.UNION else self.cls is Any
+
+    @cached_property
+    def has_any(self) -> bool:
+        return self.contains(types.AnyType)
+
+    @cached_property
+    def has_post_init(self) -> bool:
+        return any(hasattr(shape.cls, "__post_init__") for shape in self.reachable)
+
+    def alternative_for(self, kind: type) -> Shape | None:
+        """Return the alternative that restores a value with this exact type, or an `int` as a `float`."""
+        if self.is_any or kind is self.cls or (kind is int and self.cls is float):
+            return self
+        if self.form is Form.UNION:
+            return next(filter(None, (part.alternative_for(kind) for part in self.parts)), None)
+        return self if kind in map(type, getattr(self.info, "values", ())) else None
+
+    @cached_property
     def _has_limits(self) -> bool:
         return any(shape.between is not None or shape.cls is Decimal for shape in self.reachable)
 
@@ -136,7 +159,7 @@ class Shape:
         """Yield each part, the step that leads to it in a path, and what the decoded `values` have there."""
         if self.form is Form.UNION:
             for part in self.parts:
-                yield part, "", [value for value in values if type(value) is part.cls]
+                yield part, "", [value for value in values if part._is_class_of(type(value))]
         elif self.form is Form.COLLECTION:
             yield self.parts[0], "[...]", chain.from_iterable(values)
         elif self.form is Form.MAPPING:
@@ -151,6 +174,9 @@ class Shape:
                     yield part, f"[{name!r}]", [value[name] for value in values if name in value]
                 else:
                     yield part, f".{name}", map(attrgetter(name), values)
+
+    def _is_class_of(self, kind: type) -> bool:
+        return any(part._is_class_of(kind) for part in self.parts) if self.form is Form.UNION else kind is self.cls
 
     def stored_as(self, container: type) -> Shape | None:
         """Return the alternative whose plain form is a `list` or a `dict`, or None if this type has no such form."""
@@ -178,10 +204,6 @@ def _shape(hint: Any, records: list[Shape]) -> Shape:
 
 def _without_metadata(hint: Any) -> tuple[Any, tuple[Any, ...]]:
     hint = unaliased(hint)
-    if isinstance(hint, TypeVar):
-        return _without_metadata(hint.__bound__ or Any)
-    if get_origin(hint) is Final:
-        return _without_metadata(get_args(hint)[0])
     if get_origin(hint) is Annotated:
         bare, metadata = _without_metadata(hint.__origin__)
         return bare, (*metadata, *hint.__metadata__)
@@ -194,10 +216,10 @@ def _annotated(hint: Any, metadata: tuple[Any, ...]) -> Any:
 
 def _info(hint: Any, bare_hint: Any) -> types.Type:
     info = types.type_info(hint)  # This also rejects a constraint that doesn't fit the type.
-    if (stored := builtin_equivalent(bare_hint)) is not bare_hint:
-        info = types.type_info(stored)
     if isinstance(info, types.Metadata):
         info = info.type
+    if isinstance(info, types.CustomType) and (stored := decoded_as(info.cls)) is not info.cls:
+        return _info(stored, bare_hint)
     if isinstance(info, types.CustomType | types.StructType | types.RawType | types.ExtType):
         raise TypeError(f"{bare_hint!r} can't be stored. Use a dataclass, or a built-in type such as dict or list")
     return info
@@ -205,4 +227,6 @@ def _info(hint: Any, bare_hint: Any) -> types.Type:
 
 def _class_of(bare_hint: Any, info: types.Type) -> Any:
     origin = get_origin(bare_hint) or bare_hint
+    if isinstance(info, types.AnyType):
+        return Any
     return origin if origin in (deque, Counter) else _CONTAINERS.get(type(info), origin)

@@ -8,6 +8,7 @@ from typing import Any
 
 from raftsim.machine.base import Slices
 from raftsim.replicated.field_defaults import drop_new_defaults
+from raftsim.replicated.hints import field_hints_of
 from raftsim.replicated.shapes import Shape
 from raftsim.replicated.snapshot_format import (
     CHILD,
@@ -22,15 +23,20 @@ from raftsim.replicated.snapshot_format import (
     WHOLE,
     Layout,
     layout_of,
-    within_limit,
 )
-from raftsim.replicated.values import build_dataclass, codec_of, unpack
+from raftsim.replicated.tags import NeedsUpgrade
+from raftsim.replicated.values import build_dataclass, codec_of, unpack, within_limit
 
 
 class SnapshotReader:
-    """Reads one snapshot, whose `state_version` is `version`. Raises ValueError if the snapshot is invalid."""
+    """Reads one snapshot, whose `state_version` is `version`. Raises ValueError if the snapshot is invalid.
 
-    def __init__(self, parts: Iterable[bytes]) -> None:
+    `has_all_fields` becomes False if a field of the replicated class has to take its default.
+    """
+
+    def __init__(self, parts: Iterable[bytes], *, allows_tags: bool = True) -> None:
+        self.has_all_fields = True
+        self._allows_tags = allows_tags
         self._parts = iter(parts)
         self._buffer = bytearray()
         self._bytes_in_slice = 0
@@ -53,6 +59,12 @@ class SnapshotReader:
             raise ValueError("the snapshot has extra data")
         return state
 
+    def read_fields(self, cls: type) -> Slices[Any]:
+        """Return an instance of the class that wrote the snapshot, before its own `__post_init__` has run."""
+        self._start(cls.__name__)
+        values = yield from self._fields(field_hints_of(cls), cls.__name__, keeps=True)
+        return build_dataclass(cls, values, runs_post_init=False)
+
     def _value(self, hint: Any, path: str, *, keeps: bool) -> Slices[Any]:
         stored, plain = self._start(path)
         if stored is None:
@@ -61,7 +73,8 @@ class SnapshotReader:
         if layout is None or (layout.key is None) != (stored is list):  # The hint has changed since the snapshot.
             return _typed((yield from self._plain_collection(codec_of(hint).shape, stored, path)), hint, path)
         if layout.field_hints is not None:
-            return (yield from self._fields(layout.kind, layout.field_hints, path, keeps=keeps))
+            keeps = keeps or hasattr(layout.kind, "__post_init__")
+            return build_dataclass(layout.kind, (yield from self._fields(layout.field_hints, path, keeps=keeps)))
         return (yield from self._collection(layout, path, keeps=keeps))
 
     def _start(self, path: str) -> tuple[type | None, Any]:
@@ -73,25 +86,31 @@ class SnapshotReader:
                 return dict if tag == MAP else list, None
         raise _malformed(path)
 
-    def _fields(self, cls: type, hints: dict[str, Any], path: str, *, keeps: bool) -> Slices[Any]:
-        keeps = keeps or hasattr(cls, "__post_init__")
+    def _fields(self, hints: dict[str, Any], path: str, *, keeps: bool) -> Slices[dict[str, Any]]:
         values: dict[str, Any] = {}
         skipped = None
         while (record := self._next()) != [END]:
             match record:
                 case [tag, str(name)] if tag == CHILD and name in hints:
-                    values[name] = yield from self._value(hints[name], f"{path}.{name}", keeps=keeps)
+                    values[name] = yield from self._field(hints[name], f"{path}.{name}", keeps=keeps)
                 case [tag, str(name)] if tag == CHILD:
                     if type(tag) is not type(DEFAULT):
                         raise _unknown_field(path, name)
                     skipped = skipped or name
-                    yield from self._value(Any, f"{path}.{name}", keeps=False)
+                    yield from self._field(Any, f"{path}.{name}", keeps=False)
                 case _:
                     raise _malformed(path)
             yield from self._pause()
         if hints and skipped is not None and not values:  # This is an unrelated class, not another version.
             raise _unknown_field(path, skipped)
-        return build_dataclass(cls, values)
+        self.has_all_fields = len(values) == len(hints)  # The replicated class is the last to end.
+        return values
+
+    def _field(self, hint: Any, path: str, *, keeps: bool) -> Slices[Any]:
+        try:
+            return (yield from self._value(hint, path, keeps=keeps))
+        except NeedsUpgrade as error:
+            raise ValueError(f"{path}: {error}") from None
 
     def _collection(self, layout: Layout, path: str, *, keeps: bool) -> Slices[Any]:
         is_set = layout.kind in (set, frozenset)
@@ -151,7 +170,7 @@ class SnapshotReader:
 
     def _next(self) -> Any:
         self._record = within_limit(self._take(int.from_bytes(self._take(LENGTH_BYTES))))
-        return unpack(self._record)
+        return unpack(self._record, allows_tags=self._allows_tags)
 
     def _take(self, size: int) -> bytes:
         if not self._fill(size):
@@ -179,8 +198,7 @@ def _add(items: Any, batch: Iterable[Any], path: str) -> None:
     try:
         add(batch)
     except TypeError as error:
-        advice = "A tuple is only restored as one if the type hint says so, as in set[tuple[int, int]]"
-        raise ValueError(f"{path}: {error}. {advice}") from error
+        raise ValueError(f"{path}: {error}. Give the items a type hint, as in set[Point]") from error
 
 
 def _part(shape: Shape, key: object, path: str) -> Shape:

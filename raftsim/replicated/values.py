@@ -1,4 +1,4 @@
-"""Converts between typed values, plain data, and bytes. A type always comes from a hint, never from the data.
+"""Converts between typed values, plain data, and bytes. A type comes from a hint, or under `Any`, from a tag.
 
 Dicts keep their order, because commands can observe it. Sets are sorted, because their order varies between processes.
 """
@@ -17,10 +17,14 @@ import msgpack
 import msgspec
 from msgspec import inspect as types
 
-from raftsim.replicated.hints import DICTS, FROZEN_DICT, builtin_equivalent
-from raftsim.replicated.shapes import Shape
+from raftsim.machine.value_count import check_value_count
+from raftsim.replicated import tags
+from raftsim.replicated.hints import DICTS, FROZEN_DICT, Recursion, StandIn
+from raftsim.replicated.shapes import Form, Shape
+from raftsim.replicated.twins import decoded_as
 
 SCALARS: Final = frozenset((type(None), bool, int, float, str, bytes))
+MAX_RECORD_VALUES: Final = 1 << 20  # Only a value whose type can't be split comes near this.
 _BIG_INTEGER: Final = 1  # the MessagePack extension for integers beyond 64 bits
 
 
@@ -33,46 +37,53 @@ class Codec:
         self.shape = Shape(hint)
         self.has_bytes = self.shape.contains(types.BytesType, types.ByteArrayType, types.MemoryViewType)
         self._may_have_sets = self.shape.contains(types.SetType, types.FrozenSetType, types.AnyType)
-        self._has_any = self.shape.contains(types.AnyType)
+        self._hint = self.shape.msgspec_hint
 
     def to_plain(self, value: object) -> Any:
-        """Validate a value, and return it as plain data. Raises TypeError or ValueError."""
+        """Validate a result, and return it as plain data without tags. Raises TypeError or ValueError."""
         if type(value) is self._scalar:
             return value
-        return self.normalize(self.to_draft(value), exactly=False)
+        draft = to_builtins(value)
+        # Under `Any`, nothing would show that a list was a set, so the set has to be sorted now.
+        return self._plain(_convert(to_plain(value) if self.shape.has_any else draft, self._hint))
 
     def to_draft(self, value: object) -> Any:
-        """Copy a value as plain data for `normalize`. Raises TypeError or ValueError if it can't be stored."""
-        draft = to_builtins(value)
-        # Under `Any`, `normalize` can't tell that a list was a set, so the set has to be sorted now.
-        return to_plain(value) if self._has_any else draft
+        """Copy a part of the state as data for `normalize`. Raises TypeError or ValueError if it can't be stored."""
+        if self.shape.has_any:
+            return to_tagged(value, self.shape)
+        # With sorted sets, the draft equals its normal form unless a `__post_init__` changes something.
+        return to_plain(value) if self._may_have_sets and self.shape.has_post_init else to_builtins(value)
 
     def normalize(self, given: object, *, exactly: bool) -> Any:
-        """Validate the result of `to_draft`, and return the plain data that every server would have for it.
+        """Validate a draft that has been packed and unpacked, and return the data that every server would have for it.
 
         For example, a server with 0 in a float field must agree with one that restored 0.0. With `exactly`, it's an
         error to lose a field, as happens to an instance of a subclass.
         """
-        normalized = _convert(given, self.hint)
-        needs_walk = self._may_have_sets or _has_unset_fields(self.shape, [normalized])
-        plain = to_plain(normalized) if needs_walk else to_builtins(normalized)
+        normalized = _convert(given, self._hint)
+        plain = to_tagged(normalized, self.shape) if self.shape.has_any else self._plain(normalized)
         if exactly and self.shape.has_records:
             require_all_keys(given, plain)
         return plain
 
+    def _plain(self, normalized: object) -> Any:
+        needs_walk = self._may_have_sets or _has_unset_fields(self.shape, [normalized])
+        return to_plain(normalized) if needs_walk else to_builtins(normalized)
+
     def from_plain(self, plain: object) -> Any:
         """Return the typed value, ignoring unknown fields. Raises ValueError."""
-        return plain if type(plain) is self._scalar else _convert(plain, self.hint)
+        return plain if type(plain) is self._scalar else _convert(plain, self._hint)
 
     def from_plain_exactly(self, plain: object) -> Any:
         """Like `from_plain`, but an unknown field is an error."""
-        value = _convert(plain, self.hint)
+        value = _convert(plain, self._hint)
         if self.shape.has_records:
             require_all_keys(plain, to_builtins(value))
         return value
 
 
 codec_of: Final = lru_cache(maxsize=1024)(Codec)
+_ANY: Final = Shape(Any)
 
 
 def _has_unset_fields(shape: Shape, values: Iterable[Any]) -> bool:
@@ -83,6 +94,8 @@ def _has_unset_fields(shape: Shape, values: Iterable[Any]) -> bool:
         attributes = list(map(vars, values))
         if not all(all(map(contains, attributes, repeat(name))) for name in shape.names if hasattr(shape.cls, name)):
             return True
+    if not any(part.has_records for part in shape.parts):
+        return False
     return any(_has_unset_fields(part, column) for part, _, column in shape.columns(values))
 
 
@@ -99,6 +112,49 @@ def to_plain(value: Any) -> Any:
     if isinstance(value, (list, tuple, deque)):
         return [to_plain(item) for item in value]
     return to_builtins(value)
+
+
+def to_tagged(value: Any, declared: Shape, *, is_key: bool = False) -> Any:
+    """Like `to_plain`, but keep the types of the values that `declared` leaves to `Any`."""
+    kind: Any = type(value)
+    if kind in SCALARS:
+        return value
+    if not declared.has_any:
+        return _as_key(to_plain(value), is_key)
+    names = _field_names(kind)
+    is_mapping = names is not None or isinstance(value, DICTS)
+    shape = declared if declared.is_any else declared.stored_as(dict if is_mapping else list)
+    plain: Any
+    if shape is None or not (is_mapping or isinstance(value, (list, *tags.SEQUENCES))):
+        plain = to_builtins(value)
+    elif names is not None:
+        plain = {name: to_tagged(getattr(value, name), _part(shape, name)) for name in names}
+    elif is_mapping:
+        keys = shape.parts[0] if shape.form is Form.MAPPING else _ANY
+        plain = {to_tagged(key, keys, is_key=True): to_tagged(item, _part(shape, key)) for key, item in value.items()}
+    else:
+        items = enumerate(encode_collection(value) if kind is deque else value)
+        plain = [
+            to_tagged(item, _part(shape, position), is_key=is_key and kind is not frozenset) for position, item in items
+        ]
+        if isinstance(value, set | frozenset):
+            plain.sort(key=pack)
+    # MessagePack's readers restore an array as a tuple if it's a key.
+    if declared.is_any and kind in tags.TYPES and not (is_key and kind is tuple):
+        return tags.Tagged(pack((kind.__name__, plain)))
+    return _as_key(plain, is_key)
+
+
+def _part(shape: Shape, key: object) -> Shape:
+    """An item that the hint doesn't have is kept, so that validation reports it."""
+    try:
+        return _ANY if shape.is_any else shape.part_at(key)
+    except ValueError:
+        return _ANY
+
+
+def _as_key(plain: Any, is_key: bool) -> Any:
+    return tuple(_as_key(item, is_key) for item in plain) if is_key and isinstance(plain, list) else plain
 
 
 @lru_cache(maxsize=1024)
@@ -121,14 +177,14 @@ def pack(plain: object) -> bytes:
     try:
         return _ENCODER.encode(plain)
     except OverflowError:
-        packed: bytes = msgpack.packb(plain, default=_pack_big_integer)
+        packed: bytes = msgpack.packb(plain, default=_pack_extension)
         return packed
 
 
-def unpack(data: bytes) -> Any:
-    """Decode the result of `pack`. Raises ValueError."""
+def unpack(data: bytes, *, allows_tags: bool = True) -> Any:
+    """Decode the result of `pack`, with a typed value for each tag. Raises ValueError."""
     try:
-        return _DECODER.decode(data)
+        return (_DECODER if allows_tags else _DECODER_WITHOUT_TAGS).decode(data)
     except (msgspec.DecodeError, RecursionError, TypeError) as error:
         raise ValueError(str(error)) from None
 
@@ -139,15 +195,16 @@ def require_all_keys(given: Any, kept: Any) -> None:
         return
     if isinstance(given, dict) and isinstance(kept, dict):
         for key, item in given.items():
-            if key not in kept:
+            if key in kept:
+                require_all_keys(item, kept[key])
+            elif isinstance(key, str):  # Other keys belong to a dict, and may have been converted.
                 raise ValueError(f"unknown field {key!r}")
-            require_all_keys(item, kept[key])
     elif isinstance(given, list | tuple) and isinstance(kept, list | tuple):
         for pair in zip(given, kept, strict=False):
             require_all_keys(*pair)
 
 
-def build_dataclass(cls: Any, values: dict[str, Any]) -> Any:
+def build_dataclass(cls: Any, values: dict[str, Any], *, runs_post_init: bool = True) -> Any:
     """Build a dataclass as msgspec does, which is without `__init__` but with `__post_init__`."""
     instance = object.__new__(cls)
     for field in fields(cls):
@@ -157,7 +214,7 @@ def build_dataclass(cls: Any, values: dict[str, Any]) -> Any:
                 raise ValueError(f"{cls.__name__}.{field.name} isn't in the snapshot, and has no default")
             value = field.default_factory()
         object.__setattr__(instance, field.name, value)
-    if hasattr(instance, "__post_init__"):
+    if runs_post_init and hasattr(instance, "__post_init__"):
         instance.__post_init__()
     return instance
 
@@ -174,7 +231,7 @@ def _convert(plain: object, hint: Any) -> Any:
         raise ValueError(str(error)) from None
 
 
-def encode_collection(value: object) -> object:
+def encode_collection(value: object) -> list[Any]:
     if not isinstance(value, deque):
         raise TypeError(f"an object of type {type(value).__name__} can't be stored")
     if value.maxlen is not None:
@@ -183,26 +240,61 @@ def encode_collection(value: object) -> object:
 
 
 def decode_collection(hint: Any, plain: object, convert: Callable[[object, Any], Any] = _convert) -> object:
-    stored = builtin_equivalent(hint)
+    """Build a `deque`, a `Counter`, or the value of a `StandIn`."""
+    stored = decoded_as(hint)
     if stored is hint:
         raise TypeError(f"{hint!r} can't be stored")
-    return (get_origin(hint) or hint)(convert(plain, stored))
+    value = convert(plain, stored)
+    if isinstance(hint, Recursion):
+        return value
+    real = hint.target if isinstance(hint, StandIn) else hint
+    cls = get_origin(real) or real
+    if is_dataclass(cls):
+        return build_dataclass(cls, vars(value))
+    return cls(*value) if issubclass(cls, tuple) else cls(value)
 
 
 def decode_json_collection(hint: Any, plain: object) -> object:
-    """Build a `deque` or `Counter` from JSON, where bytes and numeric keys are strings."""
+    """Like `decode_collection`, but from JSON, where bytes and numeric keys are strings."""
     return decode_collection(hint, plain, partial(msgspec.convert, str_keys=True, dec_hook=decode_json_collection))
 
 
-def _pack_big_integer(number: int) -> object:
-    return msgpack.ExtType(_BIG_INTEGER, number.to_bytes(number.bit_length() // 8 + 1, signed=True))
+def _pack_extension(value: int | tags.Tagged) -> object:
+    if isinstance(value, tags.Tagged):
+        return msgpack.ExtType(tags.EXTENSION, value.data)
+    return msgpack.ExtType(_BIG_INTEGER, value.to_bytes(value.bit_length() // 8 + 1, signed=True))
 
 
-def _unpack_big_integer(code: int, data: memoryview) -> int:
+def encode_extra(value: object) -> object:
+    """Convert what msgspec's MessagePack encoder doesn't know."""
+    return (
+        msgspec.msgpack.Ext(tags.EXTENSION, value.data) if isinstance(value, tags.Tagged) else encode_collection(value)
+    )
+
+
+def _unpack_extension(code: int, data: memoryview) -> object:
+    if code == tags.EXTENSION:
+        return tags.untagged(unpack(within_limit(bytes(data))))
     if code != _BIG_INTEGER:
         raise ValueError(f"unsupported extension type {code}")
     return int.from_bytes(data, signed=True)
 
 
-_ENCODER: Final = msgspec.msgpack.Encoder()
-_DECODER: Final = msgspec.msgpack.Decoder(ext_hook=_unpack_big_integer)
+def _refuse_tags(code: int, data: memoryview) -> object:
+    value = _unpack_extension(code, data)
+    if code == tags.EXTENSION:
+        raise tags.NeedsUpgrade(
+            f"a {type(value).__name__} under `Any` can't be stored while a member runs raftsim 0.6.0. Upgrade it"
+        )
+    return value
+
+
+def within_limit(record: bytes) -> bytes:
+    if len(record) > MAX_RECORD_VALUES:  # Each value takes at least a byte.
+        check_value_count(record, MAX_RECORD_VALUES)
+    return record
+
+
+_ENCODER: Final = msgspec.msgpack.Encoder(enc_hook=encode_extra)
+_DECODER: Final = msgspec.msgpack.Decoder(ext_hook=_unpack_extension)
+_DECODER_WITHOUT_TAGS: Final = msgspec.msgpack.Decoder(ext_hook=_refuse_tags)

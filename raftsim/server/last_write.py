@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from raftsim.machine.class_defaults import INITIAL_STATE
 from raftsim.machine.continuity import RECOVERY_PREFIX
 from raftsim.raft.log import NOOP, Log
 from raftsim.server.initial_config import is_initial_config
@@ -19,7 +20,7 @@ def last_write(log: Log, end: int) -> LastWriteStatus:
 
 def is_leaders_own(command: bytes) -> bool:
     """Return whether a leader logs this command by itself, even in a cluster that nobody uses."""
-    return is_initial_config(command) or command.startswith(RECOVERY_PREFIX)
+    return is_initial_config(command) or command.startswith((RECOVERY_PREFIX, INITIAL_STATE))
 
 
 class WriteMemory:

@@ -15,6 +15,7 @@ from typing import Final
 
 from raftsim.machine.base import Listener, Machine, snapshot_spacing
 from raftsim.machine.boundary import OnError
+from raftsim.machine.class_defaults import class_defaults
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, InstallReply, Message, TimeoutNow, Vote, VoteReply
@@ -38,6 +39,7 @@ from raftsim.server.compaction import Compaction
 from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.fresh_indexes import FreshIndexes
 from raftsim.server.history import Recovery
+from raftsim.server.initial_state import InitialState
 from raftsim.server.joining import Standing
 from raftsim.server.large_requests import EntryDecoding
 from raftsim.server.latency_samples import LatencySamples
@@ -137,6 +139,8 @@ class Node:
         detector = self.failure_detector = FailureDetector(info, raft, Roster(info))
         self.gate = UpgradeGate(raft, self.continuity, self.layers.locks, detector.roster.known)
         self.fresh_indexes = FreshIndexes(raft, self.continuity, clock, detector.roster.known, recovery)
+        is_class = class_defaults(machine) is not None
+        self.initial_state = InitialState(raft, machine, self.gate, self.compaction, clock) if is_class else None
         self.standing = Standing(raft, clock, node_settings.dead_after_s, self.gate)
         self.reachability = Reachability(info, raft, network, detector, self.standing)
         config = self.layers.autopilot
@@ -299,6 +303,8 @@ class Node:
             self.reachability.tick(now)
         if raft.role == LEADER and raft.ready:
             self.duties.tick(now)
+        if self.initial_state is not None:
+            self.initial_state.tick(self.applied_index)
         if self.applied_index < self.apply_to and raft.restore is None:
             self._advance()  # continue the last turn's work, unless a new snapshot supersedes it
         router.decode_next()
@@ -416,7 +422,7 @@ class Node:
             self.applied_index = index
             self.compaction.applied_bytes += entry.size
             self.router.applied(index, entry)
-        if hi < self.apply_to:
+        if hi < self.apply_to or (self.initial_state is not None and self.initial_state.has_work()):
             self.clock.schedule_turn()
         self.compaction.consider(hi, self.clock.now(), far_behind=far_behind)
 
@@ -450,6 +456,8 @@ class Node:
         if self.snapshot_restore.advance():
             self._observe(RESTORE, meta)
             self.compaction.restored(meta)
+            if self.initial_state is not None:
+                self.compaction.forget_start(meta)
             self.applied_index = meta.index
 
     # Wiring up requests
@@ -479,6 +487,7 @@ class Node:
             catch_up=self.catch_up,
             session_binding=SessionBinding(self.raft, self.continuity, detector.roster.known, history_id, cluster_id),
             fresh_indexes=self.fresh_indexes,
+            initial_state=self.initial_state,
             decode_ahead=self.layers.decode_ahead,
         )
 

@@ -197,6 +197,8 @@ class NodeView:
             why["transfers"] = transfers
         if self.disk_problem is not None and (slow_disk := self.disk_problem()):
             why["slow_disk"] = slow_disk
+        if node.layers.boundary is not None and node.layers.boundary.snapshot_error:
+            why["snapshot_error"] = node.layers.boundary.snapshot_error
         if removed := removals(node.raft.config):
             why["removed"] = removed
         if servers and node.raft.leader is None:

@@ -8,7 +8,8 @@ snapshot.
 Peer protocol 7 introduced variable locks and the protocol announcement itself. Peer protocol 8 introduced two ACL
 commands. Peer protocol 9 introduced session IDs that are bound to a history (session_binding.py), and restores that
 preserve indexes and leases (machine/continuity.py). Peer protocol 10 introduced removal records in configurations.
-Peer protocol 11 introduced the command that raises indexes after a forced recovery (fresh_indexes.py).
+Peer protocol 11 introduced the command that raises indexes after a forced recovery (fresh_indexes.py), and a
+replicated class's initial state (initial_state.py) and tags.
 """
 
 from __future__ import annotations
@@ -105,6 +106,14 @@ class UpgradeGate:
         protocols = dict.fromkeys(dismissed, REMOVALS_SINCE) | self.peer_protocols()
         protocols[self._raft.id] = self._known[self._raft.id].info.peer_protocol
         return bool(config.removed) or all(protocols.get(id, 0) >= REMOVALS_SINCE for id in config.members())
+
+    def has_member_before(self, protocol: int) -> bool:
+        """Return whether this server, or a member that has ever announced its protocol, speaks an earlier one."""
+        for id in (self._raft.id, *self._raft.config.members()):
+            known = self._known.get(id)
+            if (self.stored_protocols.get(id, protocol) if known is None else known.info.peer_protocol) < protocol:
+                return True
+        return False
 
     def peer_protocols(self) -> dict[str, int]:
         """Return the protocol that each other server last announced. A driver stores this for the next start."""

@@ -139,6 +139,7 @@ class WhyStatus(RaftReasons):
     lookups: NotRequired[list[LookupProblem]]  # omitted if there are none
     transfers: NotRequired[list[TransferStatus]]  # omitted if there are none
     slow_disk: NotRequired[SlowDiskStatus]  # omitted unless the disk is slow
+    snapshot_error: NotRequired[str]  # why a custom state machine's last snapshot failed; omitted if it didn't
     removed: NotRequired[dict[str, str]]  # the cause of each former member's removal; omitted if there are none
     votes: NotRequired[VotesStatus]  # omitted if this server has a leader or no cluster
     last_write: NotRequired[LastWriteStatus]

@@ -25,6 +25,7 @@ from raftsim.machine.base import (
     run_to_completion,
     snapshot_check,
 )
+from raftsim.machine.class_defaults import class_defaults
 from raftsim.machine.differences import fingerprint_difference, result_text, state_difference
 from raftsim.machine.plain_class import adapter_in
 from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
@@ -225,6 +226,8 @@ class Reference:
 
     def take_snapshot(self, name: str, machine: Machine) -> Iterator[bytes]:
         """Start a server's snapshot, and check that later commands don't leak into it."""
+        if self._audit.interval() and self._adapter is not None and not self._adapter.fits_hints():
+            self._blame_unchecked_command(name)
         expected = self._audit.sample_state(machine)
         return machine.snapshot() if expected is None else self._ending_with(expected, machine.snapshot(), name)
 
@@ -323,7 +326,15 @@ class Reference:
 
     def _report_audit(self, name: str) -> None:
         if (failure := self._audit.failure) is not None:
+            self._blame_unchecked_command(name)
             self._fail(name, str(failure), failure.__cause__)
+
+    def _blame_unchecked_command(self, name: str) -> None:
+        """A large state isn't checked after every command, so an earlier one may have made it impossible to save."""
+        if self._audit.interval() and self._work and not self._ended:
+            with suppress(*USER_ERRORS):  # The commands may not be repeatable.
+                if problem := Replay(self._new_machine, self._work).first_unsaved(name, self.index):
+                    self._fail(*problem)
 
     def _fail(self, name: str, message: str, error: BaseException | None = None) -> None:
         if not self._has_failed:  # Report only the first problem, because it would cause any later ones.
@@ -358,6 +369,7 @@ class ComparedMachine:
         self.prepare_to_apply: Callable[[], bool] = apply_preparation(machine)
         self.check_class_snapshot = snapshot_check(machine)
         self.read_back = read_back_check(machine)
+        self.class_defaults = class_defaults(machine)
         self.decode_ahead = decoding_ahead(machine)
         self.snapshot_interval: Callable[[], int] = reference.snapshot_interval
         self._leasing = leasing(machine)

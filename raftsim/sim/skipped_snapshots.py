@@ -96,11 +96,16 @@ class Replay:
             replayed = replica.applied
             if difference := _difference(replica.machine, machine):
                 return Problem(replica.name, self._explain_difference(replica, difference))
-        if replicas and (failure := reload(machine)) is not None:
-            index = self._first_index(replayed, lambda index: reload(self._machine_at(index)) is not None)
-            message = f"the state can't be saved and restored {self._moment(machine, index)}"
-            return Problem(replicas[0].name, f"{message}: {describe_error(failure)}", failure)
-        return None
+        return self.first_unsaved(replicas[0].name, replayed, machine) if replicas else None
+
+    def first_unsaved(self, name: str, last: int, machine: Machine | None = None) -> Problem | None:
+        """If the state at `last` can't be saved and restored, find the command to blame. `machine` has that state."""
+        machine = machine or self._machine_at(last)
+        if (failure := reload(machine)) is None:
+            return None
+        index = self._first_index(last, lambda index: reload(self._machine_at(index)) is not None)
+        message = f"the state can't be saved and restored {self._moment(machine, index)}"
+        return Problem(name, f"{message}: {describe_error(failure)}", failure)
 
     def _explain_difference(self, replica: Replica, difference: str) -> str:
         index, cause = replica.applied, "its state depends on something other than the commands"

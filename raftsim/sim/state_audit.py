@@ -31,7 +31,7 @@ _INITIAL_BYTES: Final = 256 << 10
 _BYTES_PER_REQUEST: Final = 128
 _LARGE_STATE_BYTES: Final = 64 << 10
 _LIVE_THRESHOLD: Final = NodeSettings().snapshot_threshold_entries
-_NOT_RESTORED: Final = "Keep all state in fields, store each object once, and don't rely on the order of a set"
+_NOT_RESTORED: Final = "Keep all state in fields, and don't rely on the order of a set"
 
 
 class Budget:
@@ -164,6 +164,8 @@ class StateAudit:
         if adapter.is_rejection(response) and (change := self._fingerprint.change_since(before)):
             self._fail(data, f"changed the state before it raised {result_text(machine, response)}: {change}")
         self._check_rejection(data)
+        if self.size_bytes <= _LARGE_STATE_BYTES and not adapter.fits_hints():
+            self._saved_state(data)  # No fingerprint shows an exact type or the sharing.
         if copy is not None:
             self._check_command(copy, index, data, response)
         if self._fingerprint.age >= self.interval():
@@ -195,13 +197,18 @@ class StateAudit:
         fingerprint, state = self._last_state
         return state if fingerprint is not None and fingerprint == self.fingerprint else None
 
+    def _saved_state(self, command: bytes) -> bytes | None:
+        try:
+            return state_of(self._machine)
+        except USER_ERRORS as error:
+            self._fail(command, f"left a state that can't be saved: {describe_error(error)}", error)
+            return None
+
     def _check_command(self, copy: Machine, index: int, data: bytes, result: Any) -> None:
         machine = self._machine
-        try:
-            after = self.states[index] = self._known_state() or state_of(machine)
-        except USER_ERRORS as error:
-            self._fail(data, f"left a state that can't be saved: {describe_error(error)}", error)
+        if (after := self._known_state() or self._saved_state(data)) is None:
             return
+        self.states[index] = after
         self._fingerprints[index] = self.fingerprint
         self._last_state = (self._fingerprints[index], after)
         self._check_result(data, lambda: unwrap_result(data, plain_answer(copy.apply(index, data))), result)

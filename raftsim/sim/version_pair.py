@@ -17,6 +17,7 @@ from raftsim.machine.differences import result_text, state_difference, state_of
 from raftsim.machine.plain_class import Adapter, adapter_in, without_sessions
 from raftsim.machine.user_errors import USER_ERRORS, describe_error
 from raftsim.sim.machine_history import describe_request
+from raftsim.sim.state_audit import state_or_none
 from raftsim.trace.command_text import unwrap_command
 
 
@@ -89,21 +90,36 @@ class VersionPair:
             return ""  # The checks of a single version report this.
         if stored == expected:
             return ""
-        upgraded = without_sessions(self._new_current())
         try:
-            run_to_completion(upgraded.restore([stored]))
-            actual = state_of(upgraded)
+            actual = self._upgraded(stored)
         except USER_ERRORS as error:
-            return (
-                f"{self.current_name} can't read a snapshot that {self.previous_name} takes {moment}: "
-                f"{describe_error(error)}. To change a field, raise state_version and convert it in upgrade_state"
-            )
+            return self._unreadable(moment, error)
         if actual == expected:
             return ""
-        advice = "Don't change an existing field's default" if command is None else "Put new behavior in a new command"
+        advice = "This cluster hasn't stored its defaults" if command is None else "Put new behavior in a new command"
         return (
             f"the versions disagree {moment}: {state_difference(self.current, actual, expected)}. The first value is "
             f"from upgrading {self.previous_name}, and the second is from {self.current_name}. {advice}"
+        )
+
+    def unreadable_state(self) -> str:
+        """Say why the current version can't start from the previous version's initial state."""
+        try:
+            if (stored := state_or_none(self.previous)) is not None:
+                self._upgraded(stored)
+        except USER_ERRORS as error:
+            return self._unreadable("before any command", error)
+        return ""
+
+    def _upgraded(self, stored: bytes) -> bytes:
+        upgraded = without_sessions(self._new_current())
+        run_to_completion(upgraded.restore([stored]))
+        return state_of(upgraded)
+
+    def _unreadable(self, moment: str, error: BaseException) -> str:
+        return (
+            f"{self.current_name} can't read a snapshot that {self.previous_name} takes {moment}: "
+            f"{describe_error(error)}. To change a field, raise state_version and convert it in upgrade_state"
         )
 
 

@@ -12,7 +12,16 @@ from typing import Any, Final
 
 from raftsim.check.all_checkers import INVARIANTS
 from raftsim.check.logs import EqualSnapshots
-from raftsim.machine.base import Machine, Slices, apply_preparation, read_back_check, run_to_completion, snapshot_check
+from raftsim.machine.base import (
+    InvalidRequest,
+    Machine,
+    Slices,
+    apply_preparation,
+    read_back_check,
+    run_to_completion,
+    snapshot_check,
+)
+from raftsim.machine.class_defaults import INITIAL_STATE, ClassDefaults, class_defaults
 from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.sim.machine_history import describe_request, unwrap_result
 from raftsim.sim.sample_requests import plain_answer
@@ -90,6 +99,10 @@ class VersionedMachine:
     def _running(self) -> Machine:
         return self._checked if self._pair is None else self._pair.previous
 
+    @property
+    def class_defaults(self) -> ClassDefaults | None:
+        return class_defaults(self._running())
+
     def prepare_to_apply(self) -> bool:
         return apply_preparation(self._running())()
 
@@ -111,9 +124,20 @@ class VersionedMachine:
 
     def apply(self, index: int, data: bytes) -> Any:
         pair, versions = self._pair, self._versions
+        if pair is not None and data.startswith(INITIAL_STATE):
+            return self._load_initial_state(pair, index, data)
         result = self._checked.apply(index, data) if pair is None else self._apply_to_both(pair, index, data)
         versions.note_run(self._name, CURRENT if self._pair is None else PREVIOUS)
         return result
+
+    def _load_initial_state(self, pair: VersionPair, index: int, data: bytes) -> None:
+        self._report(pair.unreadable_state())
+        self._checked.apply(index, data)
+        try:
+            pair.previous.apply(index, data)
+        except InvalidRequest as error:
+            self._force_upgrade(pair, "the initial state", error)
+        self._versions.note_run(self._name, CURRENT if self._pair is None else PREVIOUS)
 
     def _apply_to_both(self, pair: VersionPair, index: int, data: bytes) -> Any:
         versions = self._versions

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Mapping
 from functools import partial
 from typing import Final
 
+from raftsim.machine.base import run_to_completion
+from raftsim.machine.class_defaults import class_defaults
 from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.methods import Method
-from raftsim.sim.machine_history import History, perform
+from raftsim.sim.machine_history import History, Replacement, perform
 from raftsim.sim.version_pair import VersionPair
 from raftsim.sim.versions import Versions
 from raftsim.testing.class_search.checked_instance import Check, Request, Subject
@@ -32,7 +35,7 @@ class VersionSearch:
         self.failure: Failure | None = None
         self.note = ""
         self._versions = versions
-        self._history = history
+        self._history = _initial_state(versions) | dict(history)
         self._compared_calls = 0
 
     def run(self, previous: Mapping[str, Method], current: Mapping[str, Method], examples: int) -> None:
@@ -72,6 +75,13 @@ class VersionSearch:
             self._compared_calls += 1
 
         return check
+
+
+def _initial_state(versions: Versions) -> dict[int, bytes | Replacement]:
+    """Return a history that starts either version from the previous one's defaults, as a cluster's log does."""
+    pair = VersionPair(versions.new_previous(), versions.new_current(), versions.new_current)
+    defaults = class_defaults(pair.previous)
+    return {} if defaults is None or pair.unreadable_state() else {0: run_to_completion(defaults.encode(sys.maxsize))}
 
 
 def _difference(pair: VersionPair, request: Request) -> str:

@@ -136,7 +136,8 @@ def test_a_set_inside_a_frozendict_is_sorted():
 def test_a_set_under_any_is_sorted(hint, size):
     names = [f"{number:04}" for number in range(size)]
     state = box(hint, {"tags": set(names)})
-    assert restored(state, saved(state)).value == {"tags": names}
+    assert restored(state, saved(state)).value == {"tags": set(names)}
+    assert saved(state) == saved(box(hint, {"tags": {*names[1::2], *names[::2]}}))
     assert codec_of(hint).to_plain(state.value) == {"tags": names}
 
 

@@ -1,8 +1,10 @@
 """A class can read a snapshot with fields that it lacks, if and only if they have their defaults."""
 
 from collections import deque
+from copy import deepcopy
 from dataclasses import dataclass, field, make_dataclass
 from decimal import Decimal
+from functools import cache
 from itertools import count
 from typing import Any, NamedTuple
 
@@ -38,11 +40,21 @@ def nested(hint_of, build, parts=0):
     def states(hint, default, value):
         new = with_field(Order, hint, default)
         return (
-            box(hint_of(new), build(lambda number: new(number, [0] * parts, value))),
+            box(hint_of(new), build(lambda number: new(number, [0] * parts, deepcopy(value)))),
             box(hint_of(Order), build(lambda number: Order(number, [0] * parts))),
         )
 
     return states
+
+
+@cache
+def pair_of(order):
+    return NamedTuple("Pair", [("size", int), ("order", order)])
+
+
+def in_a_pair(order):
+    item = order(1)
+    return pair_of(type(item))(1 << 70, item)
 
 
 PLACES = {
@@ -53,9 +65,7 @@ PLACES = {
     "dicts": nested(
         lambda order: dict[int, dict[str, list[order]]], lambda order: {0: {}, 1: {"b": [], "a": [order(1)]}}
     ),
-    "tuple": nested(
-        lambda order: NamedTuple("Pair", [("size", int), ("order", order)]), lambda order: (1 << 70, order(1))
-    ),
+    "tuple": nested(pair_of, in_a_pair),
 }
 
 

@@ -1,5 +1,6 @@
 """A replicated class runs in every kind of simulation, and a failure points to its method."""
 
+from dataclasses import dataclass, field
 from functools import partial
 from types import ModuleType
 
@@ -12,7 +13,7 @@ from raftsim.base.errors import VacuousTestWarning
 from raftsim.bughunt.explore.machine_orders import explore_orders
 from raftsim.bughunt.swarm import swarm_run
 from raftsim.client import Client
-from raftsim.replicated import Call, command
+from raftsim.replicated import Call, Replicated, command
 from raftsim.replicated.capture import Capture
 from raftsim.scenario import Cluster, InvariantBroken
 from raftsim.server.node import Node
@@ -123,6 +124,27 @@ def local_class():
 def test_any_factory_is_replayed(machine):
     with pytest.raises(InvariantBroken, match="two processes differ"), Cluster.simulated(machine=machine) as cluster:
         cluster.send(Call(banks.ReadsYear.year, 0), within=5)
+
+
+def test_a_local_generic_class_with_records_is_replayed():
+    @dataclass
+    class Tag:
+        name: str
+
+    @dataclass
+    class Store[T](Replicated):
+        items: list[T] = field(default_factory=list)
+
+        @command
+        def list(self, item: T) -> list[int]:
+            self.items.append(item)
+            return [hash(item.name)]
+
+    class Tags(Store[Tag]):
+        pass
+
+    with pytest.raises(InvariantBroken, match="two processes differ"), Cluster.simulated(machine=Tags) as cluster:
+        cluster.send(Call(Tags.list, Tag("a")), within=5)
 
 
 def test_factory_that_uses_a_lazy_module_is_replayed(monkeypatch):

@@ -1,7 +1,7 @@
 """A snapshot is read back before a server publishes it, and one of the wrong shape is never loaded."""
 
 from dataclasses import dataclass, field
-from typing import Annotated, TypedDict
+from typing import Annotated, Any, TypedDict
 
 import pytest
 from msgspec import Meta
@@ -29,6 +29,11 @@ class Indexed(Bank):
         self.index = {name: self.balances[name] for name in self.names}
 
 
+@dataclass(frozen=True)
+class Price:
+    cents: Any
+
+
 def published(state):
     return b"".join(Boundary(adapted(state), None, copies_results=False).snapshot())
 
@@ -36,7 +41,7 @@ def published(state):
 @pytest.mark.parametrize("size", [2, 300, 5000])
 def test_a_snapshot_that_cannot_be_restored_fails_at_any_size(size):
     with pytest.raises(MachineError, match=r"log will grow.*Box\.value"):
-        published(box(set, {(0, seat) for seat in range(size)}))
+        published(box(set, {Price(seat) for seat in range(size)}))
     state = Indexed(dict.fromkeys(map(str, range(size)), 0), list(map(str, range(size))))
     assert published(state).endswith(saved(state))
     del state.balances["1"]
@@ -46,11 +51,11 @@ def test_a_snapshot_that_cannot_be_restored_fails_at_any_size(size):
 
 def test_a_large_set_item_is_checked():
     with pytest.raises(MachineError, match=r"Box\.value"):
-        published(box(set, {tuple(range(300))}))
+        published(box(set, {Price(tuple(range(300)))}))
 
 
 def test_a_check_does_not_keep_the_state():
-    state = box(dict[str, list[Tree]], {"a": [Tree()] * 1000})
+    state = box(dict[str, list[Tree]], {"a": [Tree() for _ in range(1000)]})
     assert run_to_completion(SnapshotReader([saved(state)]).read(type(state), keeps=False)).value == {}
 
 

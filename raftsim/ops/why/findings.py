@@ -29,6 +29,7 @@ class Cause(StrEnum):
     NO_LEADER = "no-leader"
     NOT_A_MEMBER = "not-a-member"
     LAGGING = "lagging"
+    SNAPSHOT = "snapshot"
     PERMISSION = "permission"
     TLS = "tls"
     # Only logs show these.

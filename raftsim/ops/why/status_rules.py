@@ -28,6 +28,7 @@ def status_findings(case: Case) -> Iterator[Finding]:
         _missing_initial_servers,
         _failed_elections,
         _slow_disks,
+        _failed_snapshots,
         _unanswered_votes,
         _stuck_commit,
     ):
@@ -193,6 +194,22 @@ def _failed_elections(case: Case) -> Iterator[Finding]:
                 confidence=Confidence.SYMPTOM,
                 steps=(repair_steps.check_network(f"{case.names(ahead)} and the other servers"),),
             )
+
+
+def _failed_snapshots(case: Case) -> Iterator[Finding]:
+    ids_by_error: dict[str, list[str]] = {}
+    for status in statuses(case):
+        if error := status["why"].get("snapshot_error"):
+            ids_by_error.setdefault(error, []).append(status["id"])
+    for error, ids in ids_by_error.items():
+        yield Finding(
+            cause=Cause.SNAPSHOT,
+            servers=keys_of(_servers(case, ids)),
+            summary=f"The log keeps growing on {', '.join(sorted(map(case.name_of, ids)))}, because snapshots fail.",
+            evidence=(f"{error}.",),
+            confidence=Confidence.PROVEN,
+            steps=(Step("Fix the state machine, and restart the servers one at a time. The log has all the data"),),
+        )
 
 
 def _slow_disks(case: Case) -> Iterator[Finding]:

@@ -26,7 +26,7 @@ from raftsim.ops.why.status_rules import mistyped_peers
 from raftsim.products.observation import Reachability, Survey
 
 # The planner can't fix these problems, so it includes the rules' own steps.
-_NEEDS_INSPECTION: Final = (Cause.DISK, Cause.LAGGING, Cause.PERMISSION, Cause.TLS)
+_NEEDS_INSPECTION: Final = (Cause.DISK, Cause.LAGGING, Cause.SNAPSHOT, Cause.PERMISSION, Cause.TLS)
 _EFFECTS_OF_FAULTS: Final = (Cause.DISK, Cause.LAGGING, Cause.NETWORK)
 _RUNNING: Final = (Presence.PAUSED, Presence.HIDDEN)  # Such a server probably still has its data.
 _CHECK_AGAIN: Final = Step("Check again with every server's address in -address")
