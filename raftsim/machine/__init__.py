@@ -11,7 +11,8 @@ commands, snapshots, and the log. `decoder.py` decodes network input within a me
 `record_reader.py` does the same for snapshots. `watches.py` finds the blocking queries that a change affects.
 
 `boundary.py` contains a custom state machine's failures, and `results.py` checks its results. `user_errors.py` and
-`differences.py` describe what went wrong. `plain_class.py` connects the classes of `raftsim.replicated`.
+`differences.py` describe what went wrong. `plain_class.py` and `class_defaults.py` connect the classes of
+`raftsim.replicated`.
 """
 
 from raftsim.machine.base import Change, InvalidRequest, Listener, Machine, UnreadableState, run_to_completion

@@ -24,7 +24,7 @@ class GenericMethod:
 def track_generic_methods(cls: type) -> None:
     """Wrap the commands and queries of each generic class in the MRO, including a mixin's."""
     for base in cls.__mro__:
-        for name, value in list(vars(base).items()) if issubclass(base, Generic) else ():  # type: ignore[arg-type]
+        for name, value in list(vars(base).items()) if issubclass(base, Generic) else ():
             if marker_of(value) is not None:
                 setattr(base, name, GenericMethod(value))
 

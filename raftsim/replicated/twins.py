@@ -77,20 +77,19 @@ def _is_conventional(record: Any) -> bool:
 
 def _twin(record: Any) -> Any:
     cls = get_origin(record) or record
+    title = cls.__name__
     hints = {name: for_msgspec(hint) for name, hint in field_hints_of(record).items()}
     if is_dataclass(cls):
         defaults: dict[str, dict[str, Any]] = {
             each.name: {"default": each.default, "default_factory": each.default_factory} for each in fields(cls)
         }
-        return make_dataclass(
-            cls.__name__, [(name, hints[name], field(**defaults[name])) for name in hints], kw_only=True
-        )
+        return make_dataclass(title, [(name, hints[name], field(**defaults[name])) for name in hints], kw_only=True)
     if issubclass(cls, tuple):
-        twin = namedtuple(cls.__name__, hints, defaults=cls._field_defaults.values())  # type: ignore[misc]  # noqa: PYI024
+        twin = namedtuple(title, hints, defaults=cls._field_defaults.values())  # type: ignore[misc]  # noqa: PYI024
         twin.__annotations__ = hints
         return twin
     keys = {name: (Required if _is_required(cls, name) else NotRequired)[hint] for name, hint in hints.items()}
-    return TypedDict(cls.__name__, keys)  # type: ignore[operator]
+    return TypedDict(title, keys)  # type: ignore[operator]
 
 
 def _is_required(cls: Any, name: str) -> bool:

@@ -17,7 +17,7 @@ subject:
   `request_planner.py` decides on each request, `change_wait.py` has its state, and `change_alarm.py` says when to
   decide again. `joining.py` and `unrecorded_removal.py` are the joining server's side.
 - the leader's other work: `leader_duties.py` runs `lock_expiry.py`, `token_expiry.py`, `restore_expiry.py`,
-  `root_key_activation.py`, and `initial_config.py`
+  `root_key_activation.py`, `initial_config.py`, and `initial_state.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`
 - observability: `node_view.py`, `status_types.py`, `raft_status.py`, `latency_samples.py`, `change_events.py`,
   `secret_filter.py`, `committed_configurations.py`, `transfer_meter.py`, `transfer_text.py`, `last_write.py`

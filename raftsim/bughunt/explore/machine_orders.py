@@ -19,7 +19,7 @@ from raftsim.sim.machine_history import describe_request
 from raftsim.sim.reference_machine import Reference
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
 
-_AUDITED_ORDERS: Final = 1000  # The simulator's checks are slower, so only the shortest sequences get them.
+AUDITED_ORDERS: Final = 1000  # The simulator's checks are slower, so only the shortest sequences get them.
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ def explore_orders(factory: Callable[[], Machine], entries: int, limit: int) -> 
     for order in islice(orders, limit):
         count += 1
         try:
-            violation, skipped_replay = _audit(factory, samples, order) if count <= _AUDITED_ORDERS else ("", "")
+            violation, skipped_replay = _audit(factory, samples, order) if count <= AUDITED_ORDERS else ("", "")
             undecided = undecided or skipped_replay
             violation = violation or _difference(factory, samples, order)
         except USER_ERRORS as error:
