@@ -9,7 +9,8 @@ loaded when a class is first used.
   `twins.py` passes the result on to msgspec.
 - `shapes.py` describes each resolved hint, with the ranges in `scalars.py`. The server's checks and the tests'
   arguments both come from that description.
-- `values.py` converts between typed values and plain data, and `tags.py` keeps the types under `Any`.
+- `values.py` converts between typed values and plain data, which `packing.py` encodes. `tags.py` keeps the types
+  under `Any`.
 - `arguments.py` decodes and checks arguments, `json_cursor.py` splits large ones, and `decoded_calls.py` keeps them
   until they're used.
 - `snapshot_format.py` splits a state into records, and `capture.py` copies them before the state changes.

@@ -10,16 +10,17 @@ from raftsim.machine.class_defaults import INITIAL_STATE, ClassDefaults
 from raftsim.machine.plain_class import Loss
 from raftsim.machine.user_errors import USER_ERRORS, describe_error
 from raftsim.replicated import methods
-from raftsim.replicated.capture import Capture
+from raftsim.replicated.capture import Capture, initial_state_command
 from raftsim.replicated.decoded_calls import DecodedCalls
 from raftsim.replicated.exactness import fits_exactly
 from raftsim.replicated.examples import sample_requests
 from raftsim.replicated.fingerprint import check_fingerprint, fingerprint, read_fingerprint
 from raftsim.replicated.methods import QUERY, Method
+from raftsim.replicated.packing import pack, unpack
 from raftsim.replicated.rejections import lost_in_transit
 from raftsim.replicated.schema import methods_of
 from raftsim.replicated.snapshot_reader import SnapshotReader
-from raftsim.replicated.values import codec_of, pack, to_plain, to_tagged, unpack
+from raftsim.replicated.values import codec_of, to_plain, to_tagged
 
 _SHOWN_BYTES: Final = 200
 
@@ -34,7 +35,7 @@ class ClassAdapter:
         self._capture: Capture | None = None  # the snapshot of the current state, if one has been requested
         self._decoded = DecodedCalls()
         self._report_loss: Callable[[Loss], None] | None = None
-        self.class_defaults = ClassDefaults(self._encode_initial_state)
+        self.class_defaults = ClassDefaults(lambda max_bytes: initial_state_command(self.state, max_bytes))
         self._initial_state: tuple[bytes, Any, bool] | None = None  # a command, and what `_decode_initial_state` found
 
     @property
@@ -76,25 +77,9 @@ class ClassAdapter:
             defaults.are_unused, defaults.need_snapshot = False, True
         return self._run(method, data, arguments)
 
-    def _encode_initial_state(self, max_bytes: int) -> Slices[bytes]:
-        """The snapshot that follows a command without a state reports why it can't be saved."""
-        capture, command = Capture(self.state), bytearray(INITIAL_STATE)
-        while not capture.is_complete:
-            if capture.size_bytes > 2 * max_bytes:
-                return INITIAL_STATE
-            capture.advance()
-            yield
-        try:
-            for part in capture.read_in_slices():
-                command += part
-                yield
-        except USER_ERRORS:
-            return INITIAL_STATE
-        return bytes(command) if len(command) <= max_bytes else INITIAL_STATE
-
     def _decode_initial_state(self, command: bytes) -> Slices[None]:
         # Keep the factory's own instance if possible, because it may have attributes that aren't fields.
-        if command == INITIAL_STATE or command == (yield from self._encode_initial_state(len(command))):
+        if command == INITIAL_STATE or command == (yield from initial_state_command(self.state, len(command))):
             self._initial_state = command, self.state, command == INITIAL_STATE
             return
         try:

@@ -18,14 +18,9 @@ from raftsim.base.input.nesting import check_json
 from raftsim.machine.base import InvalidRequest, Slices, run_to_completion
 from raftsim.replicated import json_cursor
 from raftsim.replicated.json_cursor import JsonCursor
+from raftsim.replicated.packing import encode_collection
 from raftsim.replicated.shapes import Form, Shape
-from raftsim.replicated.values import (
-    build_dataclass,
-    decode_json_collection,
-    encode_collection,
-    require_all_keys,
-    to_plain,
-)
+from raftsim.replicated.values import build_dataclass, decode_json_collection, require_all_keys, to_plain
 
 _ERRORS: Final = (msgspec.DecodeError, ValueError)
 _ENCODER: Final = msgspec.json.Encoder(enc_hook=encode_collection)

@@ -8,6 +8,7 @@ from threading import Lock
 from typing import Any, Final, SupportsBytes
 
 from raftsim.machine.base import Slices
+from raftsim.machine.class_defaults import INITIAL_STATE
 from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.exactness import difference, fits_exactly
 from raftsim.replicated.snapshot_format import Doubtful, copy_state
@@ -87,6 +88,23 @@ class Capture:
         restored = yield from SnapshotReader(map(_joined, self._parts)).read(self._class)
         yield from _require_no_difference(state, restored)
         self._is_compared = True
+
+
+def initial_state_command(state: object, max_bytes: int) -> Slices[bytes]:
+    """Omit a state that's too large or can't be saved. The servers then attempt a snapshot, which reports any cause."""
+    capture, command = Capture(state), bytearray(INITIAL_STATE)
+    while not capture.is_complete:
+        if capture.size_bytes > 2 * max_bytes:
+            return INITIAL_STATE
+        capture.advance()
+        yield
+    try:
+        for part in capture.read_in_slices():
+            command += part
+            yield
+    except USER_ERRORS:
+        return INITIAL_STATE
+    return bytes(command) if len(command) <= max_bytes else INITIAL_STATE
 
 
 def _check_post_init(cls: Any, parts: list[bytes]) -> Slices[None]:

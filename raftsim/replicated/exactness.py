@@ -19,8 +19,9 @@ from typing import Any, Final
 from raftsim.machine.base import Slices
 from raftsim.replicated import tags
 from raftsim.replicated.hints import DICTS
+from raftsim.replicated.packing import pack
 from raftsim.replicated.shapes import Form, Shape
-from raftsim.replicated.values import SCALARS, pack, to_builtins, to_plain
+from raftsim.replicated.values import SCALARS, to_builtins, to_plain
 
 _COLUMN_VALUES: Final = 512
 _SLICE_VALUES: Final = 8192

@@ -21,9 +21,10 @@ from raftsim.replicated.choices import choices_of
 from raftsim.replicated.extremes import LARGE_COLLECTION
 from raftsim.replicated.hints import DICTS
 from raftsim.replicated.methods import Method
+from raftsim.replicated.packing import pack
 from raftsim.replicated.schema import methods_of
 from raftsim.replicated.shapes import Form, Shape
-from raftsim.replicated.values import SCALARS, pack, to_plain
+from raftsim.replicated.values import SCALARS, to_plain
 
 T = TypeVar("T")
 

@@ -22,7 +22,8 @@ import msgpack
 
 from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.hints import DICTS
-from raftsim.replicated.values import codec_of, pack, to_builtins, unpack
+from raftsim.replicated.packing import pack, unpack
+from raftsim.replicated.values import codec_of, to_builtins
 
 # The packed defaults by field, for each dataclass. Versions can rename a class, so its key is its field names.
 _Table = dict[tuple[str, ...], dict[str, bytes]]

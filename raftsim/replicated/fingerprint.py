@@ -13,7 +13,8 @@ import msgspec
 from msgspec import inspect as types
 
 from raftsim.replicated.hints import field_hints_of
-from raftsim.replicated.values import Codec, codec_of, decode_collection, encode_extra, pack, unpack
+from raftsim.replicated.packing import encode_extra, pack, unpack
+from raftsim.replicated.values import Codec, codec_of, decode_collection
 
 _ENCODER: Final = msgspec.msgpack.Encoder(enc_hook=encode_extra)
 

@@ -30,7 +30,7 @@ FROZEN_DICT: Final[Any] = getattr(builtins, "frozendict", dict)  # Pyodide's Pyt
 DICTS: Final[tuple[type[dict[Any, Any]], ...]] = (dict, FROZEN_DICT)  # Neither is a subclass of the other.
 # These only say how a TypedDict's key is used. They're matched by name, because typing_extensions has its own.
 _KEY_QUALIFIERS: Final = ("Required", "NotRequired", "ReadOnly")
-_MAX_ALIAS_DEPTH: Final = 32
+MAX_ALIAS_DEPTH: Final = 32
 
 _Variables = Mapping[Any, Any]
 
@@ -141,7 +141,7 @@ class Hints:
         if key in enclosing:
             self.is_conventional = False
             return enclosing[key]
-        if len(enclosing) >= _MAX_ALIAS_DEPTH:
+        if len(enclosing) >= MAX_ALIAS_DEPTH:
             raise TypeError(f"the alias {alias.__name__} expands without end")
         recursion = Recursion(alias.__name__, (), {})
         variables = dict(zip(alias.__type_params__, arguments, strict=False))

@@ -22,8 +22,9 @@ from raftsim.machine.user_errors import USER_ERRORS, code_location, describe_err
 from raftsim.replicated.arguments import ArgumentDecoder
 from raftsim.replicated.hints import Hints
 from raftsim.replicated.markers import marker_of
+from raftsim.replicated.packing import pack, unpack
 from raftsim.replicated.rejections import pack_rejection, show_rejection, unpack_rejection
-from raftsim.replicated.values import Codec, codec_of, pack, scalars_in, to_plain, unpack
+from raftsim.replicated.values import Codec, codec_of, scalars_in, to_plain
 
 MAX_RESULT_BYTES: Final = 31 << 20  # A result must fit in a frame, and in a snapshot of its session.
 QUERY: Final = "call"  # the first item of a query, which keeps method names apart from the reserved queries

@@ -12,7 +12,8 @@ from raftsim.machine.differences import type_difference
 from raftsim.machine.plain_class import Loss
 from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.hints import Hints
-from raftsim.replicated.values import SCALARS, codec_of, pack, to_plain, unpack
+from raftsim.replicated.packing import pack, unpack
+from raftsim.replicated.values import SCALARS, codec_of, to_plain
 
 
 def pack_rejection(error: Exception) -> bytes:

@@ -28,7 +28,8 @@ from typing import Any, Final, SupportsBytes, get_args, get_origin
 
 from raftsim.replicated.field_defaults import defaults_of, with_defaults
 from raftsim.replicated.hints import DICTS, builtin_equivalent, field_hints_of, field_names, is_union, unaliased
-from raftsim.replicated.values import codec_of, pack, to_tagged, unpack, within_limit
+from raftsim.replicated.packing import pack, unpack, within_limit
+from raftsim.replicated.values import codec_of, to_tagged
 
 MAX_SPLIT_DEPTH: Final = 150  # Restoring must not overflow the stack, which is deeper than when saving.
 

@@ -9,6 +9,7 @@ from typing import Any
 from raftsim.machine.base import Slices
 from raftsim.replicated.field_defaults import drop_new_defaults
 from raftsim.replicated.hints import field_hints_of
+from raftsim.replicated.packing import unpack, within_limit
 from raftsim.replicated.shapes import Shape
 from raftsim.replicated.snapshot_format import (
     CHILD,
@@ -25,7 +26,7 @@ from raftsim.replicated.snapshot_format import (
     layout_of,
 )
 from raftsim.replicated.tags import NeedsUpgrade
-from raftsim.replicated.values import build_dataclass, codec_of, unpack, within_limit
+from raftsim.replicated.values import build_dataclass, codec_of
 
 
 class SnapshotReader:

@@ -1,4 +1,4 @@
-"""Converts between typed values, plain data, and bytes. A type comes from a hint, or under `Any`, from a tag.
+"""Converts between typed values and plain data. A type comes from a hint, or under `Any`, from a tag.
 
 Dicts keep their order, because commands can observe it. Sets are sorted, because their order varies between processes.
 """
@@ -13,19 +13,16 @@ from itertools import repeat
 from operator import contains
 from typing import Any, Final, get_origin
 
-import msgpack
 import msgspec
 from msgspec import inspect as types
 
-from raftsim.machine.value_count import check_value_count
 from raftsim.replicated import tags
 from raftsim.replicated.hints import DICTS, FROZEN_DICT, Recursion, StandIn
+from raftsim.replicated.packing import encode_collection, pack
 from raftsim.replicated.shapes import Form, Shape
 from raftsim.replicated.twins import decoded_as
 
 SCALARS: Final = frozenset((type(None), bool, int, float, str, bytes))
-MAX_RECORD_VALUES: Final = 1 << 20  # Only a value whose type can't be split comes near this.
-_BIG_INTEGER: Final = 1  # the MessagePack extension for integers beyond 64 bits
 
 
 class Codec:
@@ -173,22 +170,6 @@ def scalars_in(value: Any) -> Iterator[Any]:
         yield value
 
 
-def pack(plain: object) -> bytes:
-    try:
-        return _ENCODER.encode(plain)
-    except OverflowError:
-        packed: bytes = msgpack.packb(plain, default=_pack_extension)
-        return packed
-
-
-def unpack(data: bytes, *, allows_tags: bool = True) -> Any:
-    """Decode the result of `pack`, with a typed value for each tag. Raises ValueError."""
-    try:
-        return (_DECODER if allows_tags else _DECODER_WITHOUT_TAGS).decode(data)
-    except (msgspec.DecodeError, RecursionError, TypeError) as error:
-        raise ValueError(str(error)) from None
-
-
 def require_all_keys(given: Any, kept: Any) -> None:
     """Raise ValueError if decoding dropped a field. msgspec ignores those that a dataclass doesn't have."""
     if given == kept:
@@ -231,14 +212,6 @@ def _convert(plain: object, hint: Any) -> Any:
         raise ValueError(str(error)) from None
 
 
-def encode_collection(value: object) -> list[Any]:
-    if not isinstance(value, deque):
-        raise TypeError(f"an object of type {type(value).__name__} can't be stored")
-    if value.maxlen is not None:
-        raise TypeError("a deque's maxlen can't be stored")
-    return list(value)
-
-
 def decode_collection(hint: Any, plain: object, convert: Callable[[object, Any], Any] = _convert) -> object:
     """Build a `deque`, a `Counter`, or the value of a `StandIn`."""
     stored = decoded_as(hint)
@@ -257,44 +230,3 @@ def decode_collection(hint: Any, plain: object, convert: Callable[[object, Any],
 def decode_json_collection(hint: Any, plain: object) -> object:
     """Like `decode_collection`, but from JSON, where bytes and numeric keys are strings."""
     return decode_collection(hint, plain, partial(msgspec.convert, str_keys=True, dec_hook=decode_json_collection))
-
-
-def _pack_extension(value: int | tags.Tagged) -> object:
-    if isinstance(value, tags.Tagged):
-        return msgpack.ExtType(tags.EXTENSION, value.data)
-    return msgpack.ExtType(_BIG_INTEGER, value.to_bytes(value.bit_length() // 8 + 1, signed=True))
-
-
-def encode_extra(value: object) -> object:
-    """Convert what msgspec's MessagePack encoder doesn't know."""
-    return (
-        msgspec.msgpack.Ext(tags.EXTENSION, value.data) if isinstance(value, tags.Tagged) else encode_collection(value)
-    )
-
-
-def _unpack_extension(code: int, data: memoryview) -> object:
-    if code == tags.EXTENSION:
-        return tags.untagged(unpack(within_limit(bytes(data))))
-    if code != _BIG_INTEGER:
-        raise ValueError(f"unsupported extension type {code}")
-    return int.from_bytes(data, signed=True)
-
-
-def _refuse_tags(code: int, data: memoryview) -> object:
-    value = _unpack_extension(code, data)
-    if code == tags.EXTENSION:
-        raise tags.NeedsUpgrade(
-            f"a {type(value).__name__} under `Any` can't be stored while a member runs raftsim 0.6.0. Upgrade it"
-        )
-    return value
-
-
-def within_limit(record: bytes) -> bytes:
-    if len(record) > MAX_RECORD_VALUES:  # Each value takes at least a byte.
-        check_value_count(record, MAX_RECORD_VALUES)
-    return record
-
-
-_ENCODER: Final = msgspec.msgpack.Encoder(enc_hook=encode_extra)
-_DECODER: Final = msgspec.msgpack.Decoder(ext_hook=_unpack_extension)
-_DECODER_WITHOUT_TAGS: Final = msgspec.msgpack.Decoder(ext_hook=_refuse_tags)

@@ -25,7 +25,7 @@ from raftsim.machine.base import (
     run_to_completion,
     snapshot_check,
 )
-from raftsim.machine.class_defaults import class_defaults
+from raftsim.machine.class_defaults import INITIAL_STATE, class_defaults
 from raftsim.machine.differences import fingerprint_difference, result_text, state_difference
 from raftsim.machine.plain_class import adapter_in
 from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
@@ -202,7 +202,7 @@ class Reference:
                 cause = self._cause(restored=restored)
                 self._fail(name, f"{name} differs from another replica {moment}: {difference}: {cause}")
         self._report_audit(name)
-        for invariant, check in self.invariants.items():
+        for invariant, check in () if data.startswith(INITIAL_STATE) else self.invariants.items():
             try:
                 check(self._audit.users_object(machine))
             except USER_ERRORS as error:

@@ -72,9 +72,16 @@ def commit(station):
     acknowledge(station)
 
 
+def ready_leader():
+    station = leader_of_three()
+    commit(station)  # the initial state
+    station.took(Append)
+    return station
+
+
 @pytest.mark.parametrize("has_session", [False, True])
 def test_a_leader_decodes_once_and_without_a_time_limit(has_session):
-    station, outcomes, data = leader_of_three(), [], call(Table.load).request
+    station, outcomes, data = ready_leader(), [], call(Table.load).request
     if has_session:
         opened = station.ask(Command(register_command(0)))
         harness.run_with(station, "bc", 10)
@@ -108,7 +115,7 @@ def test_a_follower_decodes_a_committed_call_in_slices():
 
 
 def test_a_query_is_decoded_once_in_slices():
-    station, outcomes, count = leader_of_three(), [], call(Table.count)
+    station, outcomes, count = ready_leader(), [], call(Table.count)
     station.node.request(Query(count.request), outcomes.append)
     assert max(rows_per_turn(station)) < ROWS / 5
     acknowledge(station)
@@ -116,7 +123,7 @@ def test_a_query_is_decoded_once_in_slices():
 
 
 def test_commands_keep_their_order_and_never_share_arguments():
-    station, counts = leader_of_three(), [ROWS, 1, 1, ROWS, 2]
+    station, counts = ready_leader(), [ROWS, 1, 1, ROWS, 2]
     station.ask(*(Command(call(Table.load, count).request) for count in counts))
     commit(station)
     assert loads(station) == counts
@@ -124,7 +131,7 @@ def test_commands_keep_their_order_and_never_share_arguments():
 
 @pytest.mark.parametrize(("last", "detail"), [(1, f"rows[{ROWS - 1}].name"), ("bug", "KeyError")])
 def test_an_invalid_call_is_refused_before_it_is_replicated(last, detail):
-    station = leader_of_three()
+    station = ready_leader()
     outcomes = station.ask(Command(call(Table.load, last=last).request), Command(call(Table.load, 1).request))
     commit(station)
     assert ([outcome.kind for outcome in outcomes], loads(station)) == (["refused", "ok"], [1])
@@ -132,7 +139,7 @@ def test_an_invalid_call_is_refused_before_it_is_replicated(last, detail):
 
 
 def test_a_large_acl_command_is_not_taken_for_a_call():
-    station, text = leader_of_three(), "#" * 40_000 + '\nagent { policy = "read" }'
+    station, text = ready_leader(), "#" * 40_000 + '\nagent { policy = "read" }'
     outcomes = station.ask(Command(put_policy_command("long", "", text, read_rules(text))), Command(text.encode()))
     commit(station)
     assert [outcome.kind for outcome in outcomes] == ["refused", "ok"]
@@ -140,7 +147,7 @@ def test_a_large_acl_command_is_not_taken_for_a_call():
 
 
 def test_stopping_refuses_a_call_that_is_being_decoded():
-    station, outcomes = leader_of_three(), []
+    station, outcomes = ready_leader(), []
     station.node.request(Command(call(Table.load).request), outcomes.append)
     station.node.turn()
     station.node.stop()

@@ -387,14 +387,18 @@ def test_an_earlier_burst_doesnt_make_an_outage_look_like_a_followers_usual_lag(
 
 @pytest.mark.parametrize("has_checkpoints", [False, True])
 @pytest.mark.parametrize(
-    ("machine", "message"), [(HiddenType, "its state can't be saved"), (ResetByRestore, "is missing instead of 'text'")]
+    ("machine", "message"),
+    [
+        (HiddenType, "its state can't be saved.*snapshot is missing"),
+        (ResetByRestore, r"after 'put {.number.:-1}'.*texts would be restored with another value"),
+    ],
 )
 def test_a_difference_that_only_a_snapshot_shows_is_found(machine, message, has_checkpoints, request):
     if not has_checkpoints:
         request.getfixturevalue("no_checkpoints")
     cluster = past_early_checks(machine)
     restart(cluster, a_follower(cluster))
-    with pytest.raises(InvariantBroken, match=f"{message}.*snapshot is missing"):
+    with pytest.raises(InvariantBroken, match=message):
         [cluster.run(5), put(cluster, [1000, *range(15)]), has_checkpoints or cluster.finish()]
 
 

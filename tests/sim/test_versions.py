@@ -55,7 +55,6 @@ def test_a_compatible_version_is_deployed_and_rolled_back(tier):
             r"on 'grant .*40}' .* 30} in the previous version \(Quotas in quotas.py\), but .* 40} .*\(RaisedLimit in",
         ),
         (quotas.CountsCalls, r"disagree after 'grant .*: calls is 0 instead of 1\. .*\(Quotas in .*\(CountsCalls in"),
-        (quotas.ChangedDefault, r"before any command: grants\['root'\] is missing .* Don't change"),
         (quotas.Unconverted, r"\(Unconverted in quotas.py\) can't read a snapshot .* unknown field 'grants'"),
         (quotas.LosesData, r"amounts\['a'\] is missing instead of 30"),
         (quotas.RequiresReason, r"accepts 'grant .* doesn't: .*`reason`"),
@@ -64,6 +63,13 @@ def test_a_compatible_version_is_deployed_and_rolled_back(tier):
 def test_an_incompatible_version_fails(machine, message):
     with pytest.raises(InvariantBroken, match=message):
         start(machine).call(Quotas.grant, "a", 40)
+
+
+def test_a_changed_default_does_not_reach_an_upgraded_server():
+    cluster = start(quotas.ChangedDefault)
+    for name in cluster.names:
+        move(cluster, name, "current")
+    assert set(cluster._context.target.reference.users_object().grants) == set(cluster.names)
 
 
 def test_a_new_command_stops_a_server_that_is_not_upgraded():
