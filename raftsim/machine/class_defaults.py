@@ -21,7 +21,9 @@ class ClassDefaults:
     def __init__(self, encode: Callable[[int], Slices[bytes]]) -> None:
         self.encode = encode
         self.are_unused = True  # until the state has had a command, or has been loaded
-        self.need_snapshot = False  # whether the state rests on a default that isn't stored. The server resets this.
+        self.are_stored = True  # False if the state has been used without that. The server's snapshot resets this.
+        self.has_new_fields = False  # whether a field was missing from the loaded state. That snapshot resets this too.
+        self.last_command_index = 0
         self.allows_tags = True  # The server clears this while a member couldn't read them.
 
 

@@ -29,6 +29,9 @@ class ClassAdapter:
     """Implements `Machine` and `machine.plain_class.Adapter`. Raises TypeError if the class can't be replicated."""
 
     def __init__(self, state: Any) -> None:
+        if hasattr(state, "__orig_class__"):
+            alias = f"{type(state).__name__}[...]"
+            raise TypeError(f"a call can't name the type arguments of {alias}. Use a subclass: `class Name({alias})`")
         self.state = state
         self._class = state.__class__
         self._methods = {name.encode(): method for name, method in methods_of(self._class).items()}
@@ -60,7 +63,7 @@ class ClassAdapter:
             arguments = yield from method.decoder.decode_in_slices(encoded, is_committed=is_committed)
             self._decoded.add(call, arguments, is_committed=is_committed)
 
-    def apply(self, _index: int, data: bytes) -> Any:
+    def apply(self, index: int, data: bytes) -> Any:
         if self._capture is not None:
             self._capture.finish()
             self._capture = None
@@ -69,21 +72,23 @@ class ClassAdapter:
             if self._initial_state is None or self._initial_state[0] != data:
                 run_to_completion(self._decode_initial_state(data))
             assert self._initial_state is not None
-            (_, self.state, defaults.need_snapshot), self._initial_state = self._initial_state, None
-            defaults.are_unused = False
+            (_, self.state, defaults.has_new_fields), self._initial_state = self._initial_state, None
+            defaults.are_unused, defaults.are_stored = False, data != INITIAL_STATE
             return None
         method, arguments = self._parse(data)
         if defaults.are_unused:
-            defaults.are_unused, defaults.need_snapshot = False, True
+            defaults.are_unused = defaults.are_stored = False
+        defaults.last_command_index = index
         return self._run(method, data, arguments)
 
     def _decode_initial_state(self, command: bytes) -> Slices[None]:
         # Keep the factory's own instance if possible, because it may have attributes that aren't fields.
         if command == INITIAL_STATE or command == (yield from initial_state_command(self.state, len(command))):
-            self._initial_state = command, self.state, command == INITIAL_STATE
+            self._initial_state = command, self.state, False
             return
         try:
             reader = SnapshotReader([command.removeprefix(INITIAL_STATE)])
+            reader.needs_known_field = False  # The commands that follow show whether the class is the right one.
             state = yield from self._read(reader, keeps=True)
         except ValueError as error:
             raise InvalidRequest(f"{self._class.__name__} can't read the cluster's initial state: {error}") from error
@@ -138,7 +143,8 @@ class ClassAdapter:
     def _load(self, reader: SnapshotReader) -> Slices[None]:
         self.state = yield from self._read(reader, keeps=True)
         self._capture = None
-        self.class_defaults.are_unused, self.class_defaults.need_snapshot = False, self._lacks_fields(reader)
+        defaults = self.class_defaults
+        defaults.are_unused, defaults.are_stored, defaults.has_new_fields = False, True, self._lacks_fields(reader)
 
     def _read(self, reader: SnapshotReader, *, keeps: bool) -> Slices[Any]:
         cls = self._class

@@ -11,7 +11,7 @@ from raftsim.machine.base import Slices
 from raftsim.machine.class_defaults import INITIAL_STATE
 from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.exactness import difference, fits_exactly
-from raftsim.replicated.snapshot_format import Doubtful, copy_state
+from raftsim.replicated.snapshot_format import Doubtful, PostInitEnd, copy_state
 from raftsim.replicated.snapshot_reader import SnapshotReader
 from raftsim.replicated.values import codec_of
 
@@ -31,7 +31,7 @@ class Capture:
         self._class = state.__class__
         self._pending = self._copy(state)
         self._parts: list[list[SupportsBytes]] = []
-        self._is_compared = False
+        self._awaits_post_init = False  # whether `_check_post_init` has to run
         self._error: BaseException | None = None
         self._lock = Lock()
 
@@ -62,7 +62,7 @@ class Capture:
         self.finish()
         if self._error is not None:
             raise self._error
-        if self._is_compared or not hasattr(self._class, "__post_init__"):
+        if not self._awaits_post_init:
             yield from map(_joined, self._parts)
             return
         parts = []
@@ -77,7 +77,8 @@ class Capture:
         for part in copy_state(state):
             self._parts.append(part)
             self.size_bytes += sum(map(len, part))  # type: ignore[arg-type]
-            is_doubtful = is_doubtful or Doubtful in map(type, part)
+            is_doubtful |= Doubtful in map(type, part)
+            self._awaits_post_init |= PostInitEnd in map(type, part)
             yield
         if not is_doubtful and (yield from fits_exactly(state, codec_of(self._class).shape)):
             return
@@ -87,7 +88,7 @@ class Capture:
             yield
         restored = yield from SnapshotReader(map(_joined, self._parts)).read(self._class)
         yield from _require_no_difference(state, restored)
-        self._is_compared = True
+        self._awaits_post_init = False
 
 
 def initial_state_command(state: object, max_bytes: int) -> Slices[bytes]:
@@ -108,7 +109,7 @@ def initial_state_command(state: object, max_bytes: int) -> Slices[bytes]:
 
 
 def _check_post_init(cls: Any, parts: list[bytes]) -> Slices[None]:
-    """Check the replicated class's own `__post_init__`, given the snapshot of a state that fits its hints exactly.
+    """Check the `__post_init__` of split dataclasses, given the snapshot of a state that fits its hints exactly.
 
     The snapshot can stand in for such a state, so commands don't have to wait.
     """
@@ -118,7 +119,7 @@ def _check_post_init(cls: Any, parts: list[bytes]) -> Slices[None]:
         is_unchanged = is_unchanged and part is not None and _joined(part) == expected
         yield
     if not is_unchanged:
-        yield from _require_no_difference((yield from SnapshotReader(parts).read_fields(cls)), restored)
+        yield from _require_no_difference((yield from SnapshotReader(parts, runs_post_init=False).read(cls)), restored)
 
 
 def _require_no_difference(state: object, restored: object) -> Slices[None]:

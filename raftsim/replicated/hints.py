@@ -58,16 +58,19 @@ class Hints:
     """
 
     def __init__(self, cls: Any, method: Callable[..., Any] | None = None, *, ignores_arguments: bool = False) -> None:
-        self.is_conventional = True  # False once a hint has needed a type variable's default, or a `Recursion`
+        self.is_conventional = True  # False once a hint has needed more than msgspec does (see twins.py)
         self._ignores_arguments = ignores_arguments
         self._annotations: dict[str, tuple[Any, Any, type | None, _Variables]] = {}
-        bases = dict(_bases_of(cls, {})) if cls is not None else {}
+        bases: dict[type | None, _Variables] = {}
+        for base, variables in () if cls is None else _bases_of(cls, {}, None):
+            self.is_conventional &= bool(bases.get(base, variables)) == bool(variables)
+            bases[base] = bases.get(base) or variables  # Perhaps only one path through a diamond has arguments.
         if method is None:
             origin = get_origin(cls) or cls
             # A TypedDict repeats the annotations of its bases, which aren't in its MRO.
             owners = [(base, base) for base in (bases if _is_typed_dict(origin) else reversed(origin.__mro__))]
         else:
-            owners = [(method, next((base for base in bases if _defines(base, method)), None))]
+            owners = [(method, next((base for base in bases if base and _defines(base, method)), None))]
         for owner, scope in owners:
             for name, annotation in own_annotations(owner).items():
                 self._annotations[name] = annotation, owner, scope, bases.get(scope, {})
@@ -105,7 +108,9 @@ class Hints:
     def _resolve(self, hint: Any, variables: _Variables, enclosing: Mapping[Any, Recursion]) -> Any:
         origin = get_origin(hint)
         if isinstance(hint, _Argument):
-            return self._resolve(hint.hint, hint.variables, enclosing)
+            argument = hint.hint if hint.owner is None else evaluate(hint.hint, hint.owner, hint.owner)
+            self.is_conventional &= repr(argument) == repr(hint.hint)
+            return self._resolve(argument, hint.variables, enclosing)
         if isinstance(hint, TypeVar):
             return self._resolve(self._value_of(hint, variables), variables, enclosing)
         if isinstance(hint, str | ForwardRef):
@@ -131,8 +136,8 @@ class Hints:
             return variable.__default__
         if variable.__bound__ is None:
             raise TypeError(
-                f"the type variable {variable.__name__} has no value. Give its class or alias a type argument, as in "
-                "`class Prices(Store[Decimal])`, and refer to a method through that subclass"
+                f"the type variable {variable.__name__} has no value. Replace it with a type or `Any`, or give its "
+                "class or alias an argument, as in `class Prices(Store[Decimal])`, and call `Prices.put`"
             )
         return variable.__bound__
 
@@ -152,14 +157,15 @@ class Hints:
 
 
 class _Argument:
-    """A type argument of a base class, with the variables of the subclass that passes it."""
+    """A type argument of a base class, with the subclass that passes it, and that subclass's variables."""
 
-    def __init__(self, hint: Any, variables: _Variables) -> None:
+    def __init__(self, hint: Any, owner: type | None, variables: _Variables) -> None:
+        self.owner = owner
         self.hint = hint
         self.variables = variables
 
 
-def _bases_of(hint: Any, outer: _Variables) -> Iterator[tuple[type, _Variables]]:
+def _bases_of(hint: Any, outer: _Variables, subclass: type | None) -> Iterator[tuple[type, _Variables]]:
     """Yield a class and its bases, with the values of their type variables."""
     cls = get_origin(hint) or hint
     if not isinstance(cls, type):
@@ -168,10 +174,10 @@ def _bases_of(hint: Any, outer: _Variables) -> Iterator[tuple[type, _Variables]]
     for parameter, argument in zip(getattr(cls, "__parameters__", ()), get_args(hint), strict=False):
         # Python fills in a default, which may refer to an earlier parameter.
         is_default = argument is getattr(parameter, "__default__", NoDefault)
-        variables[parameter] = _Argument(argument, {**outer, **variables} if is_default else outer)
+        variables[parameter] = _Argument(argument, subclass, {**outer, **variables} if is_default else outer)
     yield cls, variables
     for base in vars(cls).get("__orig_bases__", cls.__bases__):
-        yield from _bases_of(base, variables)
+        yield from _bases_of(base, variables, cls)
 
 
 def _defines(cls: type, method: Callable[..., Any]) -> bool:

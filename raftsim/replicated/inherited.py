@@ -16,6 +16,7 @@ class GenericMethod:
 
     def __init__(self, function: FunctionType) -> None:
         self.__wrapped__ = function
+        self.__isabstractmethod__ = getattr(function, "__isabstractmethod__", False)
 
     def __get__(self, instance: object, owner: type) -> Callable[..., Any]:
         return _copy_for(self.__wrapped__, owner) if instance is None else self.__wrapped__.__get__(instance, owner)
@@ -34,5 +35,6 @@ def _copy_for(function: FunctionType, owner: type) -> FunctionType:
     code, names, closure = function.__code__, function.__globals__, function.__closure__
     copy = FunctionType(code, names, None, function.__defaults__, closure, function.__kwdefaults__)
     update_wrapper(copy, function)
+    copy.__module__, copy.__qualname__ = owner.__module__, f"{owner.__qualname__}.{function.__name__}"  # for pickle
     setattr(copy, ATTRIBUTE, replace(getattr(function, ATTRIBUTE), cls=owner))
     return copy

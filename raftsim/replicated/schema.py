@@ -58,3 +58,4 @@ def _check_fields(cls: type) -> None:
                 f"{cls.__name__}.{name} has no type hint, so it's shared by all instances and isn't replicated. "
                 "Make it a field, or mark a constant as ClassVar"
             )
+    codec_of(cls)  # Every snapshot needs this.

@@ -95,7 +95,13 @@ class _Draft:
 
 
 class Doubtful(bytes):
-    """A record whose restored value a nested dataclass's `__post_init__` may change."""
+    """A record whose values a `__post_init__` seems to change."""
+
+    __slots__ = ()
+
+
+class PostInitEnd(bytes):
+    """The last record of a dataclass that has a `__post_init__`."""
 
     __slots__ = ()
 
@@ -147,7 +153,7 @@ def _write_fields(value: Any, path: str, parents: tuple[int, ...]) -> _Records:
         first_records, is_default = yield from _compare(records, defaults.get(name, ()))
         yield _record(DEFAULT if is_default else CHILD, name)
         yield from chain(first_records, records)
-    yield Doubtful(_record(END)) if parents and hasattr(value, "__post_init__") else _record(END)
+    yield PostInitEnd(_record(END)) if hasattr(value, "__post_init__") else _record(END)
 
 
 def _compare(records: _Records, default: Sequence[bytes]) -> Generator[bytes, None, tuple[list[bytes | _Draft], bool]]:

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import suppress
-from typing import Any
+from typing import Any, Generic
 
 from raftsim.machine.base import Slices
 from raftsim.replicated.field_defaults import drop_new_defaults
-from raftsim.replicated.hints import field_hints_of
 from raftsim.replicated.packing import unpack, within_limit
 from raftsim.replicated.shapes import Shape
 from raftsim.replicated.snapshot_format import (
@@ -32,11 +31,15 @@ from raftsim.replicated.values import build_dataclass, codec_of
 class SnapshotReader:
     """Reads one snapshot, whose `state_version` is `version`. Raises ValueError if the snapshot is invalid.
 
-    `has_all_fields` becomes False if a field of the replicated class has to take its default.
+    `has_all_fields` becomes False if a field of the replicated class has to take its default. `runs_post_init` only
+    applies to a dataclass that's split into several records.
     """
 
-    def __init__(self, parts: Iterable[bytes], *, allows_tags: bool = True) -> None:
+    def __init__(self, parts: Iterable[bytes], *, allows_tags: bool = True, runs_post_init: bool = True) -> None:
         self.has_all_fields = True
+        self.needs_known_field = True
+        self._runs_post_init = runs_post_init
+        self._is_generic = False
         self._allows_tags = allows_tags
         self._parts = iter(parts)
         self._buffer = bytearray()
@@ -55,16 +58,11 @@ class SnapshotReader:
 
         Without `keeps`, this only checks the snapshot, and drops each batch of items unless other code would see it.
         """
+        self._is_generic = Generic in getattr(hint, "__mro__", ())
         state = yield from self._value(hint, hint.__name__, keeps=keeps)
         if self._fill(1):
             raise ValueError("the snapshot has extra data")
         return state
-
-    def read_fields(self, cls: type) -> Slices[Any]:
-        """Return an instance of the class that wrote the snapshot, before its own `__post_init__` has run."""
-        self._start(cls.__name__)
-        values = yield from self._fields(field_hints_of(cls), cls.__name__, keeps=True)
-        return build_dataclass(cls, values, runs_post_init=False)
 
     def _value(self, hint: Any, path: str, *, keeps: bool) -> Slices[Any]:
         stored, plain = self._start(path)
@@ -72,10 +70,11 @@ class SnapshotReader:
             return self._typed_record(plain, hint, path)
         layout = layout_of(hint, stored)
         if layout is None or (layout.key is None) != (stored is list):  # The hint has changed since the snapshot.
-            return _typed((yield from self._plain_collection(codec_of(hint).shape, stored, path)), hint, path)
+            return self._typed((yield from self._plain_collection(codec_of(hint).shape, stored, path)), hint, path)
         if layout.field_hints is not None:
             keeps = keeps or hasattr(layout.kind, "__post_init__")
-            return build_dataclass(layout.kind, (yield from self._fields(layout.field_hints, path, keeps=keeps)))
+            values = yield from self._fields(layout.field_hints, path, keeps=keeps)
+            return build_dataclass(layout.kind, values, runs_post_init=self._runs_post_init)
         return (yield from self._collection(layout, path, keeps=keeps))
 
     def _start(self, path: str) -> tuple[type | None, Any]:
@@ -102,7 +101,8 @@ class SnapshotReader:
                 case _:
                     raise _malformed(path)
             yield from self._pause()
-        if hints and skipped is not None and not values:  # This is an unrelated class, not another version.
+        # Without a field in common, this is an unrelated class, and not another version.
+        if self.needs_known_field and hints and skipped is not None and not values:
             raise _unknown_field(path, skipped)
         self.has_all_fields = len(values) == len(hints)  # The replicated class is the last to end.
         return values
@@ -123,7 +123,9 @@ class SnapshotReader:
                 case [tag, key] if tag == CHILD:
                     item = yield from self._value(layout.item, f"{path}[...]", keeps=keeps or is_set)
                     _add(
-                        items, [item if layout.key is None else (_hashable(_typed(key, layout.key, path)), item)], path
+                        items,
+                        [item if layout.key is None else (_hashable(self._typed(key, layout.key, path)), item)],
+                        path,
                     )
                 case _:
                     raise _malformed(path)
@@ -142,13 +144,13 @@ class SnapshotReader:
             match record:
                 case [tag, list() | dict() as plain] if tag == ITEMS and isinstance(plain, dict) == (stored is dict):
                     for key, item in plain.items() if isinstance(plain, dict) else enumerate(plain, len(items)):
-                        _typed(item, _part(shape, key, path).hint, f"{path}[...]")
+                        self._typed(item, _part(shape, key, path).hint, f"{path}[...]")
                     _add(items, plain, path)
                 case [tag, key] if tag == CHILD:
                     part = _part(shape, key if stored is dict else len(items), path)
                     inner, item = self._start(path)
                     if inner is None:
-                        _typed(item, part.hint, f"{path}[...]")
+                        self._typed(item, part.hint, f"{path}[...]")
                     else:
                         item = yield from self._plain_collection(part, inner, f"{path}[...]")
                     _add(items, [(_hashable(key), item) if stored is dict else item], path)
@@ -164,10 +166,19 @@ class SnapshotReader:
 
     def _typed_record(self, plain: object, hint: Any, path: str) -> Any:
         with suppress(ValueError):
-            return _typed(plain, hint, path)
+            return self._typed(plain, hint, path)
         with suppress(ValueError):
             drop_new_defaults(plain, hint, self._record)
-        return _typed(plain, hint, path)
+        return self._typed(plain, hint, path)
+
+    def _typed(self, plain: object, hint: Any, path: str) -> Any:
+        try:
+            return codec_of(hint).from_plain_exactly(plain)
+        except ValueError as error:
+            if self._is_generic:  # raftsim 0.6.0 kept an argument in its JSON form if the hint was a type variable.
+                with suppress(ValueError):
+                    return codec_of(hint).from_json_form(plain)
+            raise ValueError(f"{path}: {error}") from error
 
     def _next(self) -> Any:
         self._record = within_limit(self._take(int.from_bytes(self._take(LENGTH_BYTES))))
@@ -185,13 +196,6 @@ class SnapshotReader:
         while len(self._buffer) < size and (part := next(self._parts, None)) is not None:
             self._buffer += part
         return len(self._buffer) >= size
-
-
-def _typed(plain: object, hint: Any, path: str) -> Any:
-    try:
-        return codec_of(hint).from_plain_exactly(plain)
-    except ValueError as error:
-        raise ValueError(f"{path}: {error}") from error
 
 
 def _add(items: Any, batch: Iterable[Any], path: str) -> None:

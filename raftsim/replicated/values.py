@@ -78,6 +78,16 @@ class Codec:
             require_all_keys(plain, to_builtins(value))
         return value
 
+    def from_json_form(self, plain: object) -> Any:
+        """Like `from_plain_exactly`, for data in which bytes and numeric keys may be strings."""
+        try:
+            value = msgspec.convert(plain, self._hint, str_keys=True, dec_hook=decode_json_collection)
+            as_json = partial(msgspec.to_builtins, str_keys=True, enc_hook=encode_collection)
+            require_all_keys(as_json(plain), as_json(value))
+        except (TypeError, msgspec.ValidationError) as error:
+            raise ValueError(str(error)) from None
+        return value
+
 
 codec_of: Final = lru_cache(maxsize=1024)(Codec)
 _ANY: Final = Shape(Any)

@@ -140,7 +140,9 @@ class Node:
         self.gate = UpgradeGate(raft, self.continuity, self.layers.locks, detector.roster.known)
         self.fresh_indexes = FreshIndexes(raft, self.continuity, clock, detector.roster.known, recovery)
         is_class = class_defaults(machine) is not None
-        self.initial_state = InitialState(raft, machine, self.gate, self.compaction, clock) if is_class else None
+        self.initial_state = (
+            InitialState(raft, machine, self.continuity, self.gate, self.compaction, clock) if is_class else None
+        )
         self.standing = Standing(raft, clock, node_settings.dead_after_s, self.gate)
         self.reachability = Reachability(info, raft, network, detector, self.standing)
         config = self.layers.autopilot

@@ -60,12 +60,61 @@ async def test_a_new_field_takes_its_default_once(embed, tmp_path):
     old = tickets(2)
     async with embed(machine=old) as raft:
         await raft.call(old.take)
-    for fee in (5, 6):
+    for fee, last in ((5, 4), (6, 5)):
         async with embed(machine=with_fee(old, fee)) as raft:
-            assert await raft.call(old.show) == {"last": 3, "fee": 5}
+            await raft.call(old.take)
+            assert await raft.call(old.show) == {"last": last, "fee": 5}
             await until_snapshots(tmp_path, 1)
     async with embed(machine=old) as raft:
-        assert await raft.call(old.take) == 4
+        assert await raft.call(old.take) == 6
+
+
+async def test_a_rollback_before_any_command_undoes_a_wrong_replay(embed):
+    old = tickets(2)
+
+    class Buggy(with_fee(old, 5)):
+        @command
+        def take(self) -> int:
+            self.last += 10
+            return self.last
+
+    async with embed(machine=old) as raft:
+        await raft.call(old.take)
+    for cls, last in ((Buggy, 12), (old, 3)):
+        async with embed(machine=cls) as raft:
+            assert (await raft.call(old.show))["last"] == last
+            await asyncio.sleep(0.3)  # for a snapshot, if the server wrongly takes one
+
+
+async def test_a_default_that_cannot_be_saved_is_stored_once_it_is_replaced(embed, tmp_path):
+    @dataclass
+    class Owned(tickets(2)):
+        owner: str = None
+
+        @command
+        def claim(self) -> None:
+            self.owner = "ann"
+
+    async with embed(machine=Owned) as raft:
+        await raft.call(Owned.take)
+        await raft.call(Owned.claim)
+        await until_snapshots(tmp_path, 1)
+    async with embed(machine=make_dataclass("New", [("last", int, 0)], bases=(Owned,))) as raft:
+        assert await raft.call(Owned.take) == 4
+
+
+async def test_the_only_field_can_be_renamed_before_the_first_snapshot(embed):
+    def counter(name):
+        @command
+        def add(self) -> int:
+            setattr(self, name, getattr(self, name) + 1)
+            return getattr(self, name)
+
+        return make_dataclass("Counter", [(name, int, 0)], bases=(Replicated,), namespace={"add": add})
+
+    for expected, cls in enumerate(map(counter, ["n", "count"]), 1):
+        async with embed(machine=cls) as raft:
+            assert await raft.call(cls.add) == expected
 
 
 @pytest.mark.parametrize("origin", ["new", "large", "0.6.0", "0.6.0 with a snapshot"])

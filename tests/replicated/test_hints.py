@@ -1,5 +1,6 @@
 """A hint means the same in a field, a parameter, and a result, or it's refused by name."""
 
+import pickle
 import sys
 from decimal import Decimal
 from itertools import count
@@ -66,6 +67,8 @@ class Store[K, T = Decimal](Replicated):
         "@dataclass\nclass Prices(Store[str, Decimal]): pass",
         "@dataclass(slots=True)\nclass Prices(Store[str]): pass",
         "class Named[T](Store[str, T]): pass\nclass Prices(Named[Decimal]): pass",
+        "class Prices(Store[str, 'Decimal']): pass",
+        "class A(Store[str, Decimal]): pass\nclass B(Store): pass\nclass Prices(A, B): pass",
         "class Prices[V = Decimal](Store[str, V]): pass",
         "V = TypeVar('V')\nclass Named(Store[str, V], Generic[V]): pass\nclass Prices(Named[Decimal]): pass",
     ],
@@ -78,6 +81,33 @@ def test_an_inherited_method_gets_the_subclasss_types(subclass, future):
     assert send(restored(prices(), saved(machine.state)).__machine__(), prices.largest) == Decimal(10)
     assert send(module.Counts().__machine__(), module.Counts.put, "a", 1) == "int"
     assert prices().put("a", 1.5) == "float"
+    assert pickle.loads(pickle.dumps(prices.put)) is prices.put
+
+
+def test_type_arguments_need_a_subclass():
+    with pytest.raises(TypeError, match=r"class Name\(Store\[...\]\)"):
+        load(STORE, future=False).Store[str, int]().__machine__()
+
+
+def test_a_generic_method_can_be_abstract():
+    source = """
+        from abc import ABC, abstractmethod
+        class Base[T](Replicated, ABC):
+            @command
+            @abstractmethod
+            def put(self, value: T) -> None: ...
+        class Incomplete(Base[int]): pass
+        """
+    with pytest.raises(TypeError, match="abstract method 'put'"):
+        load(source, future=False).Incomplete()
+
+
+def test_a_snapshot_with_arguments_in_their_json_form_opens():
+    subclasses = "class Old(Store[str, Any]): pass\nclass New(Store[str, dict[int, bytes]]): pass"
+    module = load(STORE + subclasses, future=False)
+    machine = module.Old().__machine__()
+    machine.apply(1, Call(module.New.put, "a", {1: b"\xff"}).request)
+    assert restored(module.New(), saved(machine.state)).items == {"a": {1: b"\xff"}}
 
 
 def test_a_generic_mixin_keeps_its_place_in_the_mro():

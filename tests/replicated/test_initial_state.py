@@ -75,10 +75,11 @@ def test_a_simulation_blames_the_command_that_shares_an_object(padding):
     assert "Lists.first and Lists.second have the same list" in str(raised.value)
 
 
-def test_a_derived_test_finds_a_shared_object():
+def test_a_derived_test_finds_a_shared_object(tmp_path):
     class Sharing(ClusterStateMachine):
         machine = Lists
         derive_calls = (Lists.link,)
+        failure_directory = tmp_path
 
     with pytest.raises(InvariantBroken, match=r"link .*Lists\.first and Lists\.second have the same list"):
         run_state_machine_as_test(Sharing, settings=QUICK)
