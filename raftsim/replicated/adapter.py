@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
@@ -10,7 +11,7 @@ from raftsim.machine.class_defaults import INITIAL_STATE, ClassDefaults
 from raftsim.machine.plain_class import Loss
 from raftsim.machine.user_errors import USER_ERRORS, describe_error
 from raftsim.replicated import methods
-from raftsim.replicated.capture import Capture, initial_state_command
+from raftsim.replicated.capture import Capture, digest, initial_state_command
 from raftsim.replicated.decoded_calls import DecodedCalls
 from raftsim.replicated.exactness import fits_exactly
 from raftsim.replicated.examples import sample_requests
@@ -36,6 +37,7 @@ class ClassAdapter:
         self._class = state.__class__
         self._methods = {name.encode(): method for name, method in methods_of(self._class).items()}
         self._capture: Capture | None = None  # the snapshot of the current state, if one has been requested
+        self._restored_digests: deque[bytes] = deque(maxlen=2)  # of a snapshot and of a backup
         self._decoded = DecodedCalls()
         self._report_loss: Callable[[Loss], None] | None = None
         self.class_defaults = ClassDefaults(lambda max_bytes: initial_state_command(self.state, max_bytes))
@@ -117,7 +119,7 @@ class ClassAdapter:
 
     def snapshot(self) -> Iterator[bytes]:
         if self._capture is None or self._capture.is_complete:
-            self._capture = Capture(self.state)
+            self._capture = Capture(self.state, self._restored_digests.append)
             self._capture.advance()
         return self._capture.read()
 
@@ -138,6 +140,13 @@ class ClassAdapter:
 
     def check_class_snapshot(self, state: Iterable[bytes]) -> Slices[None]:
         """See `machine.base.snapshot_check`."""
+        if hasattr(self._class, "__post_init__") and self.class_defaults.allows_tags:
+            parts = []  # They're smaller than the whole copy that such a class needs.
+            for part in state:
+                parts.append(part)
+                yield
+            if digest(state := parts) in self._restored_digests:
+                return
         yield from self._read(SnapshotReader(state, allows_tags=self.class_defaults.allows_tags), keeps=False)
 
     def _load(self, reader: SnapshotReader) -> Slices[None]:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
+from hashlib import blake2b
 from itertools import zip_longest
 from threading import Lock
 from typing import Any, Final, SupportsBytes
@@ -22,10 +23,11 @@ class Capture:
     """A snapshot in progress. Both the server and the threads that read it can advance it.
 
     The state must not change until `is_complete`. Only readers get an exception if it can't be copied, or if it
-    wouldn't be restored exactly.
+    wouldn't be restored exactly. If reading it has involved restoring a copy, `on_restored` gets its `digest`.
     """
 
-    def __init__(self, state: Any) -> None:
+    def __init__(self, state: Any, on_restored: Callable[[bytes], None] = lambda _: None) -> None:
+        self._on_restored = on_restored
         self.is_complete = False
         self.size_bytes = 0  # roughly, of what has been copied
         self._class = state.__class__
@@ -69,8 +71,9 @@ class Capture:
         for part in self._parts:
             parts.append(_joined(part))
             yield parts[-1]
-        for _ in _check_post_init(self._class, parts):
+        for _ in _check_post_init(self._class, parts, self._parts):
             yield b""
+        self._on_restored(digest(parts))
 
     def _copy(self, state: Any) -> Slices[None]:
         is_doubtful = False
@@ -108,18 +111,25 @@ def initial_state_command(state: object, max_bytes: int) -> Slices[bytes]:
     return bytes(command) if len(command) <= max_bytes else INITIAL_STATE
 
 
-def _check_post_init(cls: Any, parts: list[bytes]) -> Slices[None]:
+def _check_post_init(cls: Any, parts: list[bytes], drafts: list[list[SupportsBytes]]) -> Slices[None]:
     """Check the `__post_init__` of split dataclasses, given the snapshot of a state that fits its hints exactly.
 
     The snapshot can stand in for such a state, so commands don't have to wait.
     """
     restored = yield from SnapshotReader(parts).read(cls)
     is_unchanged = yield from fits_exactly(restored, codec_of(cls).shape)
-    for part, expected in zip_longest(copy_state(restored), parts) if is_unchanged else ():
-        is_unchanged = is_unchanged and part is not None and _joined(part) == expected
+    for part, expected in zip_longest(copy_state(restored), drafts) if is_unchanged else ():
+        is_unchanged = is_unchanged and (part == expected or _joined(part or []) == _joined(expected or []))
         yield
     if not is_unchanged:
         yield from _require_no_difference((yield from SnapshotReader(parts, runs_post_init=False).read(cls)), restored)
+
+
+def digest(parts: Iterable[bytes]) -> bytes:
+    hasher = blake2b()
+    for part in parts:
+        hasher.update(part)
+    return hasher.digest()
 
 
 def _require_no_difference(state: object, restored: object) -> Slices[None]:

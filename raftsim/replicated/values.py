@@ -113,7 +113,7 @@ def to_plain(value: Any) -> Any:
     if (names := _field_names(value.__class__)) is not None:
         return {name: to_plain(getattr(value, name)) for name in names}
     if isinstance(value, DICTS):
-        return {to_builtins(key): to_plain(item) for key, item in value.items()}
+        return {key if type(key) in SCALARS else _as_key(to_plain(key)): to_plain(item) for key, item in value.items()}
     if isinstance(value, (set, frozenset)):
         return sorted(map(to_plain, value), key=pack)
     if isinstance(value, (list, tuple, deque)):
@@ -127,7 +127,7 @@ def to_tagged(value: Any, declared: Shape, *, is_key: bool = False) -> Any:
     if kind in SCALARS:
         return value
     if not declared.has_any:
-        return _as_key(to_plain(value), is_key)
+        return _as_key(to_plain(value)) if is_key else to_plain(value)
     names = _field_names(kind)
     is_mapping = names is not None or isinstance(value, DICTS)
     shape = declared if declared.is_any else declared.stored_as(dict if is_mapping else list)
@@ -149,7 +149,7 @@ def to_tagged(value: Any, declared: Shape, *, is_key: bool = False) -> Any:
     # MessagePack's readers restore an array as a tuple if it's a key.
     if declared.is_any and kind in tags.TYPES and not (is_key and kind is tuple):
         return tags.Tagged(pack((kind.__name__, plain)))
-    return _as_key(plain, is_key)
+    return _as_key(plain) if is_key else plain
 
 
 def _part(shape: Shape, key: object) -> Shape:
@@ -160,8 +160,8 @@ def _part(shape: Shape, key: object) -> Shape:
         return _ANY
 
 
-def _as_key(plain: Any, is_key: bool) -> Any:
-    return tuple(_as_key(item, is_key) for item in plain) if is_key and isinstance(plain, list) else plain
+def _as_key(plain: Any) -> Any:
+    return tuple(map(_as_key, plain)) if isinstance(plain, list) else plain
 
 
 @lru_cache(maxsize=1024)

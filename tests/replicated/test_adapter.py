@@ -109,6 +109,7 @@ def test_a_value_survives_a_call_and_a_snapshot(hint, value):
         (Tree | None, lambda numbers: Tree(children=[Tree(), Tree(set(map(str, numbers)))])),
         (dict[str, Any], lambda numbers: {"a": {"b": list(numbers)}}),
         (deque[int], deque),
+        (dict[frozenset[int], int], lambda numbers: {frozenset({n, -n}): n for n in numbers}),
         (tuple[int, ...], tuple),
         (Counter[int], Counter),
         (frozendict[int, str], lambda numbers: frozendict.fromkeys(numbers, "a")),

@@ -2,6 +2,7 @@
 
 from dataclasses import fields, is_dataclass
 from datetime import datetime
+from functools import partial
 from typing import NamedTuple
 
 from hypothesis import HealthCheck, event, given, seed, settings
@@ -125,7 +126,7 @@ def classes(draw):
     return "\n".join(lines), len(statements)
 
 
-def outline(state):
+def outline(state, *, has_float_hint):
     """Describe what a command could observe: values, types, order, and which mutable objects are the same."""
     numbers = {}
 
@@ -139,6 +140,8 @@ def outline(state):
             inner = sorted(map(repr, value))
         elif hasattr(value, "__iter__") and kind not in (str, bytes):
             inner = list(map(visit, value))
+        elif kind is int and has_float_hint:  # the one conversion that a snapshot may make
+            return repr(float(value))
         else:
             return value.isoformat() if kind is datetime else repr(value)
         is_mutable = kind.__hash__ is None
@@ -153,7 +156,7 @@ def outline(state):
 def test_a_restart_changes_nothing_unless_the_class_is_refused(generated, future):
     source, steps = generated
     module = load(DEFINITIONS + source, future)
-    module.outline = outline
+    module.outline = describe = partial(outline, has_float_hint="[float" in source or " float]" in source)
     steady, restarted = module.State().__machine__(), module.State().__machine__()
     for number in range(steps):
         request = Call(getattr(module.State, f"step_{number}")).request
@@ -166,5 +169,5 @@ def test_a_restart_changes_nothing_unless_the_class_is_refused(generated, future
             event("refused")
             return
         restarted = restored(module.State(), snapshot).__machine__()
-        assert outline(restarted.state) == outline(steady.state)
+        assert describe(restarted.state) == describe(steady.state)
     event("restored")
