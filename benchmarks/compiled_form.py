@@ -1,7 +1,6 @@
 """Measure the compiled build on behalf of benchmarks.simulation, which itself runs from source.
 
-A process can only load one build of the simulator. When run as a program, this module reads the arguments for one run
-from each line of input as JSON, and prints the measurements.
+A process can only load one build of the simulator, so `compiled_worker.py` runs the other in a subprocess.
 """
 
 from __future__ import annotations
@@ -10,13 +9,11 @@ import json
 import subprocess
 import sys
 from types import TracebackType
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
+from benchmarks.report import Row
 from raftsim.cli.compiled_form import builds_directory
-from raftsim.compiled.import_hook import existing_build, use_compiled
-
-if TYPE_CHECKING:
-    from benchmarks.report import Row
+from raftsim.compiled.import_hook import existing_build
 
 
 def is_built() -> bool:
@@ -28,7 +25,10 @@ class CompiledForm:
 
     def __enter__(self) -> Self:
         self._process = subprocess.Popen(
-            [sys.executable, "-m", "benchmarks.compiled_form"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+            [sys.executable, "-m", "benchmarks.compiled_worker"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
         )
         return self
 
@@ -45,17 +45,3 @@ class CompiledForm:
         self._process.stdin.flush()
         row: Row = json.loads(self._process.stdout.readline())
         return row
-
-
-def main() -> None:
-    assert use_compiled(builds_directory())
-    from benchmarks.simulation import LOAD, Run, measure
-
-    for line in sys.stdin:
-        fields = json.loads(line)
-        sys.stdout.write(json.dumps(measure(Run(load=LOAD, **fields))) + "\n")
-        sys.stdout.flush()
-
-
-if __name__ == "__main__":
-    main()
