@@ -157,7 +157,7 @@ def trials(session: nox.Session) -> None:
 
 @release_session
 def upgrade_soak(session: nox.Session) -> None:
-    """Upgrade from each of the older releases, and run the examples in every released manual."""
+    """Upgrade from each of the older releases, and run all the examples in the latest release's manual."""
     install_project(session, "dev")
     run_pytest(session, "-m", "upgrade and soak")
 

@@ -14,9 +14,8 @@ from tests.compatibility.stored import HERE
 REPOSITORY = HERE.parents[1]
 # Oldest first
 RELEASE_COMMITS = ("d331539", "693641c2", "f72e7d9f", "71616699", "26c18acb", "dee8deda", "2bd6d195", "edce2bdec")
-# A release can't list its own commit, so its manual comes from an earlier commit until then. No test upgrades from it.
-CANDIDATE_COMMITS = ()
-MANUAL_COMMITS = (*RELEASE_COMMITS, *CANDIDATE_COMMITS)
+# The latest release. Just before the next one, which can't list its own commit, use the commit that stored its data.
+MANUAL_COMMIT = RELEASE_COMMITS[-1]
 
 
 class NoHistory(Exception):

@@ -1,4 +1,4 @@
-"""Records the exit codes of a released manual: `python -m tests.compatibility.manuals.exit_codes COMMIT[/PAGE]...`
+"""Records the exit codes of the released manual: `python -m tests.compatibility.manuals.exit_codes [PAGE...]`
 
 The commands run with that release's own code. The file has the ones that didn't exit with 0, by page and line.
 """
@@ -13,7 +13,7 @@ from tempfile import TemporaryDirectory
 from benchmarks.isolation import isolate
 from tests.compatibility.manuals.pages import Page, released_pages
 from tests.compatibility.manuals.transcript import run_page
-from tests.compatibility.releases import source_of
+from tests.compatibility.releases import MANUAL_COMMIT, source_of
 from tests.docs.play import Installation
 
 FILE = Path(__file__).with_name("exit_codes.json")
@@ -28,7 +28,7 @@ def record(page: Page, source: Path) -> None:
     with TemporaryDirectory() as directory:
         results = run_page(page, Path(directory), installation)
     failures = {result.command.line: result.exit_codes for result in results if any(result.exit_codes)}
-    names = {listed.name for listed in released_pages()}  # A release replaces its candidate's pages.
+    names = {listed.name for listed in released_pages()}  # This drops the previous release's other pages.
     pages = sorted((name, codes) for name, codes in (recorded() | {page.name: failures}).items() if name in names)
     FILE.write_text("{\n" + ",\n".join(f"  {json.dumps(name)}: {json.dumps(codes)}" for name, codes in pages) + "\n}\n")
 
@@ -36,11 +36,9 @@ def record(page: Page, source: Path) -> None:
 def main(names: list[str]) -> None:
     isolate()
     with TemporaryDirectory() as directory:
+        source = source_of(MANUAL_COMMIT, Path(directory), paths=())
         for page in released_pages():
-            if page.commit in names or page.name in names:
-                source = Path(directory, page.commit)
-                if not source.exists():
-                    source_of(page.commit, source, paths=())
+            if not names or page.name in names:
                 record(page, source)
 
 

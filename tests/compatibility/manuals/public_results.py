@@ -14,12 +14,11 @@ _SIMULATES = re.compile(r"raftsim (run|sweep|shrink|plan|test|export)\b|\.jsonl"
 _PYTHON_PROBLEM = re.compile(r"Traceback \(most recent call last\)|\b\w+Warning\b")
 _TEST_COUNT = re.compile(r"\b\d+ (?:passed|failed)\b")
 _JSON_KEY = re.compile(r'"([\w.-]+)": ?("(?:[^"\\]|\\.)*"|[\w.+…-]+)?')
-_NUMBER = re.compile(r"(?<![\w.])\d[\d.]*\b")
 _HTTP_FACT = re.compile(r"^(?:HTTP/1\.1 \d{3}|X-[\w-]+:|\d{3}$)", re.MULTILINE)
 _JSON_LINE = re.compile(r'"\S*"|\["\S*"\]|\[\]|\{\}')
 
 
-def problems_of(result: Result, exit_codes: Sequence[int], *, numbers_vary: bool = False) -> Iterator[str]:
+def problems_of(result: Result, exit_codes: Sequence[int]) -> Iterator[str]:
     """Yield each difference. `exit_codes` are the release's own, and are empty if they were all 0."""
     command, shown = result.command.text or "", "\n".join(result.command.output)
     expected = tuple(exit_codes) or (0,) * len(result.exit_codes)
@@ -29,14 +28,13 @@ def problems_of(result: Result, exit_codes: Sequence[int], *, numbers_vary: bool
     for text in dict.fromkeys(_PYTHON_PROBLEM.findall(result.output)):
         if text not in shown:
             yield f"prints {text}"
-    without_numbers = _NUMBER.sub(ANY, shown) if numbers_vary and result.block.varies else shown
     if _OWN_OUTPUT.search(command):
-        if not any(expected) and not _prints(without_numbers.splitlines(), result):
+        if not any(expected) and not _prints(shown.splitlines(), result):
             yield "prints something else"
     elif "pytest" in command:
         yield from _missing(_TEST_COUNT, shown, result.output)
     else:
-        yield from _json_problems(without_numbers, result.output, compares_values=not _SIMULATES.search(command))
+        yield from _json_problems(shown, result.output, compares_values=not _SIMULATES.search(command))
         if "curl" in command:
             yield from _http_problems(shown, result.output)
 
