@@ -246,7 +246,7 @@ def is_rewritten(name):
     return "@pytest_ar" in vars(sys.modules[name])
 
 def test_loaders():
-    import raftsim.node.requests  # an old name, which needs raftsim's own finder
+    import raftsim.server.requests
 
     assert is_rewritten("raftsim") and is_rewritten(__name__)
     assert not is_rewritten("raftsim.raft.config")

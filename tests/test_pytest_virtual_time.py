@@ -658,7 +658,7 @@ async def test_restart_as_the_fault(virtual_cluster):
 async def test_nothing_to_heal(virtual_cluster):
     async def flap():
         virtual_cluster.heal()
-        virtual_cluster.disk("n1", mend=True)
+        virtual_cluster.disk("n1", repair=True)
         virtual_cluster.link("n1", "n2")
         virtual_cluster.clock("n1")
         await asyncio.sleep(5)
@@ -669,7 +669,7 @@ async def test_nothing_to_heal(virtual_cluster):
 
 async def test_repairs_with_options(virtual_cluster):
     virtual_cluster.disk("n1", slow=2)
-    virtual_cluster.after(5, functools.partial(virtual_cluster.disk, "n1", mend=True))
+    virtual_cluster.after(5, functools.partial(virtual_cluster.disk, "n1", repair=True))
     virtual_cluster.link("n1", "n2", loss=0.1)
     virtual_cluster.after(5, virtual_cluster.link, "n1", "n2")
 

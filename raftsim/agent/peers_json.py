@@ -142,7 +142,7 @@ def recover(
         f"{path}{log_markers.PEERS_JSON_APPLIED} Members: {', '.join(names)}. The log ends at index "
         f"{result.last_index} in term {result.last_term}. The new history is {result.history.id!r}, so servers "
         "without this file must rejoin with empty data directories. Any later entries are lost (see "
-        f"'raftsim guide lost-quorum'). The old state is saved in {result.aside}"
+        f"'raftsim guide recover-from-quorum-loss'). The old state is saved in {result.aside}"
     )
     id_change = [] if new_id == old_id else [f"the recovery changed this server's ID from {old_id} to {new_id}"]
     return [summary, *id_change, *result.notes]

@@ -88,7 +88,7 @@ class Disk(FilePrimitives):
         return lambda: self.starts - starts  # the next start reads the corrupt log
 
     def repair(self) -> None:
-        self._record("mend")
+        self._record("repair")
         self._device.repair()
         self._slowness = 1.0
         self._stalled_until = 0.0

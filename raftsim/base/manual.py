@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Final
 
 from raftsim.base.data_files import bundled_directory
-from raftsim.base.moved_topics import MOVED_SECTIONS, MOVED_TOPICS
 
 INDEX: Final = "README.md"
 _FIRST_GROUP: Final = "Start here:"
@@ -45,25 +44,13 @@ def sections() -> dict[str, dict[str, str]]:
     return topics_by_heading
 
 
-def current_reference(reference: str) -> tuple[str, str]:
-    """Split `PAGE#HEADING` into its parts, replacing any name from an earlier release with the current one."""
-    page, _, heading = reference.partition("#")
-    if "#" in MOVED_TOPICS.get(heading, ""):
-        page, heading = heading, ""
-    current_page, _, current_heading = MOVED_TOPICS.get(page, page).partition("#")
-    heading = heading or current_heading
-    if moved := MOVED_SECTIONS.get(f"{current_page}#{_normalize(heading).replace(' ', '-')}"):
-        current_page, _, heading = moved.partition("#")
-    return current_page, heading
-
-
 def search(query: str) -> dict[str, str]:
     """Return the topics that match a query, with their descriptions, in index order.
 
     Tries the strictest matching rule first, and falls back to looser rules until a topic matches.
     """
     descriptions = {topic: text for rows in sections().values() for topic, text in rows.items()}
-    phrase = _normalize(current_reference(query)[0])
+    phrase = _normalize(query)
     pages = {topic: visible_text(path) for topic, path in topics().items()}
 
     def has_all_words(text: str) -> bool:

@@ -26,11 +26,8 @@ __all__ = [
     "Budget",
     "CheckResult",
     "Counterexample",
-    "Judgement",
     "Map",
     "Operation",
     "Register",
     "linearizable",
 ]
-
-Judgement = CheckResult  # a public alias

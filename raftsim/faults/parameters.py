@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import KW_ONLY, dataclass
 from typing import Final
 
-REPAIR_KEYS: Final = ("repair", "mend")  # the key that clears a disk's faults, and its alias
+REPAIR_KEY: Final = "repair"  # the key that clears a disk's faults
 
 
 @dataclass(frozen=True)

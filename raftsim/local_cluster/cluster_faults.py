@@ -69,7 +69,7 @@ def server_changes(
     old = list(_disk_faults(before.disk, time))
     new = list(_disk_faults(now.disk, time))
     if any(fault not in new for fault in old):
-        yield ["disk", name, "mend"]
+        yield ["disk", name, "repair"]
         old = []
     yield from (["disk", name, *fault] for fault in new if fault not in old)
     if now.clock != before.clock:

@@ -17,6 +17,4 @@ commands, snapshots, and the log. `decoder.py` decodes network input within a me
 
 from raftsim.machine.base import Change, InvalidRequest, Listener, Machine, UnreadableState, run_to_completion
 
-at_once = run_to_completion  # a public alias
-
-__all__ = ["Change", "InvalidRequest", "Listener", "Machine", "UnreadableState", "at_once", "run_to_completion"]
+__all__ = ["Change", "InvalidRequest", "Listener", "Machine", "UnreadableState", "run_to_completion"]

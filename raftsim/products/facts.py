@@ -107,7 +107,7 @@ class Product:
     progress: str  # shows how much of the log each member has, even if the cluster is unhealthy
     progress_field: str = "last_log_index"  # the index's name in that output
     progress_is_local: bool = True  # whether the output only describes the server that the CLI points at
-    restore: str = "see: raftsim guide lost-quorum"  # how to recover from quorum loss
+    restore: str = "see: raftsim guide recover-from-quorum-loss"  # how to recover from quorum loss
     member_columns: MemberColumns  # the layout of the output of `members`
 
     # Logs

@@ -3,8 +3,8 @@
 pytest loads this module in every project that has raftsim installed, so it must work with any version of pytest. The
 rest of raftsim isn't imported until a test uses one of the fixtures.
 
-- `pytest_live_cluster.py` and `pytest_virtual_time.py`, next to this package: the hooks, which `-p` selects by name.
-  Like `virtual_state.py`, they're always loaded, so they import the simulator and the servers only inside functions.
+- `live_hooks.py`, `virtual_hooks.py`: the fixtures and markers for live servers and for virtual time. Like
+  `virtual_state.py`, they're always loaded, so they import the simulator and the servers only inside functions.
 - `shell_variables.py`: always loaded, because it records the environment that pytest started with
 - `report_section.py`: always loaded, because both kinds of cluster add to a failed test's report
 - `redirect_notice.py`: always loaded, because pytest-xdist's main process prints the notice
@@ -22,8 +22,8 @@ from raftsim.base.signatures import signature_of
 # The fixtures need the stash from pytest 7 and the hook wrappers from pluggy 1.1.
 if hasattr(pytest, "StashKey") and "wrapper" in signature_of(pytest.hookimpl).parameters:
     pytest_plugins = [
-        "raftsim.pytest_live_cluster",
-        "raftsim.pytest_virtual_time",
+        "raftsim.pytest_plugin.live_hooks",
+        "raftsim.pytest_plugin.virtual_hooks",
         "raftsim.pytest_plugin.evidence_summary",
         "raftsim.pytest_plugin.installed_bytecode",
         "raftsim.pytest_plugin.scenario_files",

@@ -16,13 +16,13 @@ import pytest
 
 
 class _WithoutRewriting:
-    """Finds raftsim's modules with every later finder except pytest's, so the compiled build and old names work."""
+    """Finds raftsim's modules with every later finder except pytest's, so the compiled build still works."""
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         # pytest warns if it's asked to load a plugin that was imported without it.
-        if not fullname.startswith("raftsim.") or fullname.startswith("raftsim.pytest_"):
+        if not fullname.startswith("raftsim.") or fullname.startswith("raftsim.pytest_plugin"):
             return None
         for finder in sys.meta_path[sys.meta_path.index(self) + 1 :]:
             is_usable = hasattr(finder, "find_spec") and not type(finder).__module__.startswith("_pytest.")

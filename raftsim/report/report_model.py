@@ -99,7 +99,6 @@ class Facts:
     exit_code: int
     reason: str
     failed_check: str
-    judge: str = field(init=False)  # an alias of `failed_check` in report.json
     line: int = 0
     seed: int
     mutant: str = ""
@@ -112,9 +111,6 @@ class Facts:
     steps: tuple[Step, ...] = ()
     code: tuple[CodePlace, ...] = field(default=(), metadata=INTERNAL)  # only set by `raftsim test`
     diagnosis: Diagnosis | None = field(default=None, metadata=INTERNAL)  # likewise
-
-    def __post_init__(self) -> None:
-        object.__setattr__(self, "judge", self.failed_check)
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,6 @@ class SweepFailure(TypedDict):
     signature: str
     verdict: str
     failed_check: str
-    judge: str  # an alias of `failed_check`
     text: str
     count: int
     first_seed: int

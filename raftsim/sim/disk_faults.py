@@ -74,15 +74,11 @@ class DiskFaults(FilePrimitives):
 
     def repair(self) -> None:
         """Clear all disk faults. Data that has been lost or corrupted isn't recovered."""
-        self._record("mend")
+        self._record("repair")
         self._disk.slowness = 1.0
         self._disk.release()
         if isinstance(self._disk.store, ByteStore):
             self._device.repair()
-
-    def mend(self) -> None:
-        """An alias for `repair`."""
-        self.repair()
 
     def _record(self, *fault: str) -> None:
         self._record_fault("disk", self._host.name, *fault)

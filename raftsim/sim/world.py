@@ -55,7 +55,7 @@ class World(Simulation[Host]):
     """A simulated cluster that starts at time 0.
 
     - `nodes` is the number of servers, or their names.
-    - `checkers` enables the invariant checkers. `judges` is an alias.
+    - `checkers` enables the invariant checkers.
     - `strict` raises InvariantViolated on the first violation. Otherwise, violations accumulate in `violations`.
     - `observers` are called with every Event, in order.
     - `machine` creates the state machine each time a server starts.
@@ -93,7 +93,6 @@ class World(Simulation[Host]):
         previous_machine: Callable[[], Machine] | None = None,
         compared: bool = False,
         checkers: bool = True,
-        judges: bool | None = None,
         strict: bool = True,
         founded: bool = True,
         observers: Iterable[Observer] = (),
@@ -111,9 +110,8 @@ class World(Simulation[Host]):
         limits = Limits(
             settings.max_uncommitted_bytes, node_settings.max_command_bytes, node_settings.max_pending_requests
         )
-        is_checked = checkers if judges is None else judges
         checked = INVARIANTS if previous_machine is None else INVARIANTS_ACROSS_VERSIONS
-        invariants = Checkers(self._members.names, checked, limits) if is_checked else None
+        invariants = Checkers(self._members.names, checked, limits) if checkers else None
         super().__init__(
             names, seed=seed, network=network, checkers=invariants, strict=strict, observers=observers, slot_s=slot_s
         )
@@ -323,20 +321,17 @@ class World(Simulation[Host]):
         self.hosts[name].info = self._members.set_peer_protocol(name, peer_protocol)
         self._record_fault("peer protocol", name, str(peer_protocol))
 
-    def readdress(self, name: str, address: str = "", *, knows_peers: bool = True, told: bool | None = None) -> str:
+    def readdress(self, name: str, address: str = "", *, knows_peers: bool = True) -> str:
         """Restart a stopped server at a different address with its existing disk, and return the address.
 
         By default, a new address is generated. If `knows_peers` is true, the server knows the current addresses of all
-        its peers. Otherwise, it can only reach the peers that haven't moved since it last connected to them. `told` is
-        an alias of `knows_peers`.
+        its peers. Otherwise, it can only reach the peers that haven't moved since it last connected to them.
 
         Raises ValueError in Raft protocol 2, where the ID is the address.
         """
         info = self.hosts[name].info = self._members.move(name, address)
         self._record_fault("readdress", name, info.address)
         self.network.moved(self.hosts[name])
-        if told is not None:
-            knows_peers = told
         if knows_peers:
             others = {self.ids[other]: host.info.address for other, host in self.hosts.items() if other != name}
             self.network.learn_addresses(self.hosts[name], others)

@@ -43,7 +43,6 @@ if TYPE_CHECKING:
     from raftsim.testing.virtual.simulate import simulate as simulate
     from raftsim.testing.virtual.virtual_cluster import VirtualCluster as VirtualCluster
     from raftsim.virtual.failure import SimulationStalled as SimulationStalled
-    from raftsim.virtual.failure import StandsStill as StandsStill
     from raftsim.virtual.isolation import OutsideSimulation as OutsideSimulation
     from raftsim.virtual.isolation import SimulationWarning as SimulationWarning
 
@@ -54,7 +53,6 @@ _LAZY_IMPORTS: Final = {
     "OutsideSimulation": "virtual.isolation",
     "SimulationWarning": "virtual.isolation",
     "SimulationStalled": "virtual.failure",
-    "StandsStill": "virtual.failure",
     "TestedCluster": "testing.tested_cluster",
     "VacuousTestWarning": "base.errors",
     "VirtualCluster": "testing.virtual.virtual_cluster",

@@ -15,7 +15,7 @@ from raftsim.raft.roles import LEADER
 from raftsim.scenario.model.variable_requests import ITEM, NAMESPACE
 from raftsim.testing.evidence import BUILT_IN
 from raftsim.testing.storms import PREFIX, StormScope
-from raftsim.testing.tested_cluster import Step, TestedCluster
+from raftsim.testing.tested_cluster import CLEAR_ALL_BUT_SLOW, Step, TestedCluster
 
 _SESSION_SHARE: Final = 0.25  # of the examples
 _ABSENT: Final = f"{PREFIX}absent"  # A change to any variable ends a watch on a missing one.
@@ -84,7 +84,7 @@ class ClientTraffic:
         """Renew a lock while leadership moves. Clocks jump, because simulating a whole lease would be slow."""
         rng = self._rng
         path = f"{PREFIX}lock-{self._scope.prefix.rstrip('.')}"
-        self._steps.append({"calm": True})
+        self._steps.append(CLEAR_ALL_BUT_SLOW)
         self._lock(path, "acquire", "holder", wait=True)
         for _ in range(3):
             jump = rng.choice(["12s", "19s", "25s"])

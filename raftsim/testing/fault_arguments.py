@@ -13,7 +13,7 @@ from raftsim.faults.catalog import ALIASES, DISK_FAULTS, FAULTS
 from raftsim.faults.fault import AnyFault, ServerFault
 from raftsim.faults.kinds.clocks import DriftClock
 from raftsim.faults.kinds.links import ChangeLinks, ClogLinks, CutLinks
-from raftsim.faults.parameters import REPAIR_KEYS
+from raftsim.faults.parameters import REPAIR_KEY
 from raftsim.faults.partition_shapes import Link
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.scenario.language.argument_types import Duration
@@ -41,16 +41,15 @@ class DiskOptions(TypedDict, total=False):
     lie: bool
     misdirect: int
     repair: bool
-    mend: bool
 
 
 def disk_fault(server: str, options: DiskOptions, election_s: float) -> AnyFault | None:
     """Return the fault that the arguments to `disk` specify, or None for a repair. Raises ClusterError."""
-    keys = (*DISK_FAULTS, *REPAIR_KEYS)
+    keys = (*DISK_FAULTS, REPAIR_KEY)
     if len(options) != 1 or not options.keys() <= {*keys}:
         raise ClusterError(f"specify exactly one disk fault: {', '.join(keys)}")
     ((key, value),) = options.items()
-    if key in REPAIR_KEYS:
+    if key == REPAIR_KEY:
         return None
     kind = DISK_FAULTS[key]
     # Scenario files have narrower limits than `disk` has always had, so this doesn't use their parser.

@@ -123,7 +123,7 @@ class FaultMethods(ABC):
         - `fill=1000` leaves that many bytes of free space.
         - `rot=100` flips a bit at that offset in the oldest log file.
         - `cut_power`, `lie`, and `misdirect` work as in a scenario's `disk` step, but only in virtual time.
-        - `repair=True`, or its alias `mend=True`, clears the disk's faults, but doesn't restore a flipped bit.
+        - `repair=True` clears the disk's faults, but doesn't restore a flipped bit.
 
         A server stops when its disk fails. The fault persists across restarts until you clear it or call `wipe`.
         """

@@ -10,10 +10,10 @@ from typing import Final
 
 from raftsim.raft.roles import LEADER
 from raftsim.testing.storms import PREFIX, StormScope
-from raftsim.testing.tested_cluster import Step
+from raftsim.testing.tested_cluster import CLEAR_ALL_BUT_SLOW, Step
 
 # The read waits for a leader.
-_SETTLE: Final[list[Step]] = [{"calm": True}, {"attempt": {"read": f"{PREFIX}a"}, "within": "3x"}, {"run": "0.04x"}]
+_SETTLE: Final[list[Step]] = [CLEAR_ALL_BUT_SLOW, {"attempt": {"read": f"{PREFIX}a"}, "within": "3x"}, {"run": "0.04x"}]
 _TIME_OUT: Final[Step] = {"run": "2.5x"}
 
 

@@ -26,7 +26,8 @@ from raftsim.testing.evidence_recorder import EvidenceRecorder
 
 Step = dict[str, Any]  # the same format as in a scenario file
 
-_KEEP_STORM_FAULTS: Final = ("attempt", "run", "calm")
+CLEAR_ALL_BUT_SLOW: Final[Step] = {"clear_faults": {"except": "slow"}}
+_KEEP_STORM_FAULTS: Final = ("attempt", "run")
 
 
 class TestedCluster(Cluster):
@@ -67,7 +68,7 @@ class TestedCluster(Cluster):
 
     def repair(self) -> None:
         """Clear all faults except `slow`, and wait for the servers to converge."""
-        self.calm()
+        self.clear_faults({"except": "slow"})
         self._converge()
 
     def check_expectations(self) -> None:
@@ -131,7 +132,8 @@ class TestedCluster(Cluster):
 
     def _execute(self, verb: str, value: Any, options: dict[str, Any]) -> tuple[str, ...]:
         # A test's requests should meet a storm's disk faults, but its own repairs can't know about them.
-        if verb == "restart" or not (self._in_storm or verb in _KEEP_STORM_FAULTS):
+        keeps_faults = verb in _KEEP_STORM_FAULTS or {verb: value} == CLEAR_ALL_BUT_SLOW
+        if verb == "restart" or not (self._in_storm or keeps_faults):
             active = [row.fault for row in self._storm_faults if row in self._context.fault_table.rows]
             self._storm_faults = []
             for repair in dict.fromkeys(Repair(fault.family, fault.location) for fault in active):

@@ -89,7 +89,7 @@ class ActiveFaults:
         match tuple(words):
             case "heal", *_:
                 return self._end("cut")
-            case "disk", server, "mend":
+            case "disk", server, "repair" | "mend":  # Traces from before 0.7.0 have `mend`.
                 return self._end("disk", server)
             case "disk", server, "slow", "1" | "1.0":
                 return self._end("disk", server, "slow")

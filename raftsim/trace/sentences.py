@@ -194,7 +194,8 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "misdirected write": "writes to the wrong location",
         "power cut": "loses power during a write",
         "rot": "has a flipped bit in {3}",
-        "mend": "is back to normal",
+        "repair": "is back to normal",
+        "mend": "is back to normal",  # in traces from before 0.7.0
     },
     **MEMBERSHIP_WORDS,
 }

@@ -12,9 +12,6 @@ class SimulationStalled(RuntimeError):
     """Raised when a program in virtual time doesn't finish."""
 
 
-StandsStill = SimulationStalled  # the public name in earlier releases
-
-
 class Stop(SystemExit):
     """Unwinds the program. Neither `except Exception` nor an event loop swallows a SystemExit."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from raftsim.faults.parameters import REPAIR_KEYS
+from raftsim.faults.parameters import REPAIR_KEY
 
 DISRUPTIVE_REPAIRS: Final = ("restart",)  # The other repairs do nothing to a healthy cluster.
 _REPAIRED_FAULTS: Final = {
@@ -19,6 +19,6 @@ _REPAIRED_FAULTS: Final = {
 def repaired_faults(method: str, options: Mapping[str, object]) -> Collection[str]:
     """Return the methods whose faults are repaired by calling `method` with these keyword arguments."""
     restores_defaults = method in ("link", "clock") and not options
-    if restores_defaults or not options.keys().isdisjoint(REPAIR_KEYS):
+    if restores_defaults or REPAIR_KEY in options:
         return (method,)
     return _REPAIRED_FAULTS.get(method, ())

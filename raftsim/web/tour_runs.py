@@ -14,30 +14,13 @@ WRONG_DECISION_RUNS: Final = (
     "decide-append/any-append-cuts",
     "decide-commit/commit-prior-term",
 )
-LEGACY_RUNS: Final = (  # Runs from the tour in 0.2.0, kept so that old links still work.
-    "delayed-append",
-    "delayed-append/any-append-cuts",
-    "figure-8",
-    "figure-8/commit-prior-term",
-    "leader-isolated",
-    "lectures/figure-8/any-log-gets-the-vote",
-    "lectures/figure-8/commit-prior-term",
-    "remove-dead-peer",
-    "split-vote",
-)
 LOADING_RUN: Final = "leader-crash"  # plays while the browser loads the simulator
 
 
 def run_names() -> list[str]:
     """Return the names of all runs that the web UI can request."""
     return sorted(
-        {
-            LOADING_RUN,
-            *WRONG_DECISION_RUNS,
-            *LEGACY_RUNS,
-            *(path.stem for path in TOUR.glob("*.yaml")),
-            *groups()[LECTURES],
-        }
+        {LOADING_RUN, *WRONG_DECISION_RUNS, *(path.stem for path in TOUR.glob("*.yaml")), *groups()[LECTURES]}
     )
 
 

@@ -137,7 +137,9 @@ def test_lost_log_without_a_quorum(world):
     world.crash("n2")
     for name in ("n1", "n2"):
         world.disk(name).files.remove_tree(SERVER_DIR / "raft" / "wal")
-        advice(world, "Otherwise, keep the directory, and restore their quorum first.*guide lost-quorum", name)
+        advice(
+            world, "Otherwise, keep the directory, and restore their quorum first.*guide recover-from-quorum-loss", name
+        )
     world.crash("n3")
     write_peers(world, ["n3"])
     world.restart("n3")

@@ -1,6 +1,6 @@
 """Commands with their options, and routes and Python names with their parameters.
 
-`python -m tests.compatibility.interface DIRECTORY` records this version's interface, as make.sh does for a release.
+`python -m tests.compatibility.interface DIRECTORY` records this version's interface, as record_commit.py does.
 """
 
 from __future__ import annotations

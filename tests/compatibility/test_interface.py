@@ -1,21 +1,34 @@
-"""This version has all commands, options, routes, parameters and Python names of earlier releases."""
+"""This version has the commands, options, routes, parameters, and Python names of the latest release."""
 
 from __future__ import annotations
 
-import inspect
 import sys
-from importlib import import_module
-from operator import attrgetter
-from pathlib import Path
-from pkgutil import resolve_name
 
 import pytest
 
-from tests.compatibility.documented import DOCUMENTED
-from tests.compatibility.interface import Interface, commands, python_parameters, routes
+from tests.compatibility.interface import Interface, commands, python_names, routes
 from tests.compatibility.stored import HERE, read
 
-RELEASES = sorted(path.parent for path in HERE.glob("**/commands.json"))
+[RELEASE] = (path.parent for path in HERE.glob("**/commands.json"))
+# Each of these has its replacement in the changelog. A class stands for its members too.
+REMOVED = {
+    "raftsim.bughunt.swarm.swarm_run:Ending",
+    "raftsim.bughunt.swarm.swarm_run:RunResult judge",
+    "raftsim.bughunt.swarm.swarm_run:RunResult.judge",
+    "raftsim.bughunt.swarm.swarm_run:play",
+    "raftsim.check:Judgement",
+    "raftsim.machine:at_once",
+    "raftsim.scenario:Cluster.calm",
+    "raftsim.scenario:Cluster.live tell",
+    "raftsim.scenario:Cluster.simulated tell",
+    "raftsim.scenario:Ended judge",
+    "raftsim.scenario:Ended.judge",
+    "raftsim.sim.world:World judges",
+    "raftsim.sim.world:World.ask",
+    "raftsim.sim.world:World.reach",
+    "raftsim.sim.world:World.readdress told",
+    "raftsim.testing:StandsStill",
+}
 
 
 def missing(was: Interface, now: Interface) -> list[str]:
@@ -24,26 +37,14 @@ def missing(was: Interface, now: Interface) -> list[str]:
     return gone + [f"{name} {word}" for name in was.keys() & now.keys() for word in was[name] if word not in now[name]]
 
 
-@pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
-def test_commands_and_routes_are_backward_compatible(release: Path) -> None:
-    assert not missing(read(release / "commands.json"), commands())
-    assert not missing(read(release / "routes.json"), routes())
+def test_commands_and_routes_are_backward_compatible() -> None:
+    assert not missing(read(RELEASE / "commands.json"), commands())
+    assert not missing(read(RELEASE / "routes.json"), routes())
 
 
-@pytest.mark.parametrize("file", sorted(HERE.glob("**/python.json")), ids=lambda path: path.parent.name)
-def test_python_reference_is_backward_compatible(file: Path) -> None:
-    stored = read(file)
-    assert not missing(stored, {name: python_parameters(resolve_name(name)) for name in stored})
-
-
-@pytest.mark.parametrize("module", DOCUMENTED)
-def test_python_api_is_backward_compatible(module: str) -> None:
-    found = import_module(module)
-    for name, call in DOCUMENTED[module].items():
-        documented = attrgetter(name)(found)
-        if call is not None:
-            args, kwargs = call
-            inspect.signature(documented).bind(*args, **kwargs)
+def test_python_reference_only_lacks_the_removed_names() -> None:
+    gone = missing(read(RELEASE / "python.json"), python_names())
+    assert {name for name in gone if name.rpartition(".")[0] not in REMOVED} == REMOVED
 
 
 def test_testing_star_import_works_without_hypothesis(monkeypatch: pytest.MonkeyPatch) -> None:

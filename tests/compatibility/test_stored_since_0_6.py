@@ -149,7 +149,7 @@ def test_result_keeps_its_figures(commit: Path, name: str) -> None:
     assert load(str(file)).cluster.product_zones == {"Basement of the lab": "lab"}
     command, *options = ZONES_RESULTS[name]
     stored, found = read(commit / name), json.loads(raftsim(command, file, *options))
-    assert stored.keys() <= found.keys()
+    assert stored.keys() - {"judge"} <= found.keys()
     assert set(key_paths(stored["figures"])) <= set(key_paths(found["figures"]))
 
 

@@ -37,7 +37,7 @@ MODULES: dict[str, str | None] = {
     "raftsim.sim.disk": "BYTES DiskModel",
     "raftsim.sim.clients": "Clients Load",
     "raftsim.server.requests": "Command Query",
-    "raftsim.bughunt.swarm.swarm_run": "Ending RunResult play run",
+    "raftsim.bughunt.swarm.swarm_run": "RunResult run",
 }
 # Listing a member makes it public, so these classes list only some of theirs.
 PUBLIC_MEMBERS = {
@@ -49,7 +49,7 @@ PUBLIC_MEMBERS = {
     "Map": "",
     "Register": "",
     "Sessions": "",
-    "World": "alive ask call_when_ready crash disk leader reach readdress request restart run run_until",
+    "World": "alive call_when_ready crash disk leader readdress request restart run run_until",
 }
 PRIVATE_MEMBERS = {"Cluster.read"}
 # Programs get these objects from a function or a fixture.
@@ -107,8 +107,6 @@ def _module_section(module: str) -> Iterator[str]:
         if not (inspect.isclass(value) or inspect.isfunction(value)):
             assert f"{module}.{name}" in CONSTANTS, f"describe {module}.{name} in CONSTANTS"
             short_entries.append(_item(name, CONSTANTS[f"{module}.{name}"]))
-        elif value.__name__ != name:
-            short_entries.append(_item(name, f"An alias of `{value.__name__}`."))
         else:
             definitions.append(value)
     yield f"## `{module}`"

@@ -3,18 +3,10 @@
 from __future__ import annotations
 
 import re
-from importlib import import_module
 
-import pytest
-
-from tests.compatibility.documented import DOCUMENTED
 from tests.docs.pages import PAGES, REPOSITORY
 from tests.docs.python_api import MODULES, PAGE, public_objects, text
 from tests.docs.tables import REFERENCE
-
-
-def section(markdown: str, level: str, name: str) -> str:
-    return markdown.partition(f"\n{level} `{name}`\n")[2].partition(f"\n{level} ")[0]
 
 
 def test_page_is_up_to_date() -> None:
@@ -33,15 +25,3 @@ def test_every_name_that_the_manual_imports_is_listed() -> None:
     for page in (*PAGES, REPOSITORY / "README.md"):
         for module, names in re.findall(r"from (raftsim[\w.]*) import ([\w, ]+)", page.read_text(encoding="utf-8")):
             assert set(names.split(", ")) <= public_objects(module).keys(), page
-
-
-@pytest.mark.parametrize("module_name", DOCUMENTED)
-def test_every_released_name_is_listed(module_name: str) -> None:
-    module = import_module(module_name)  # The module may have moved since its release.
-    module_section = section(PAGE.read_text(encoding="utf-8"), "##", module.__name__)
-    for path in DOCUMENTED[module_name]:
-        name, _, member = path.partition(".")
-        assert re.search(rf"(?m)^(###|-) `{name}`", module_section), path
-        if member and not member.startswith("_"):
-            class_section = section(module_section, "###", getattr(module, name).__name__)
-            assert re.search(rf"\b{member}[`(),=]", class_section), path

@@ -10,7 +10,7 @@ from typing import get_type_hints
 import pytest
 
 from raftsim.bughunt.shrink import run_candidate
-from raftsim.bughunt.swarm import final_repair
+from raftsim.bughunt.swarm import client_requests, final_repair
 from raftsim.faults.catalog import DISK_FAULTS, FAULTS, SERVER_FAULTS, STEP_FAULTS
 from raftsim.faults.fault import Needs
 from raftsim.faults.kinds.clocks import SkewClock
@@ -88,7 +88,7 @@ def test_cluster_recovers_from_each_drawn_fault(kind):
         fault = kind(final_repair.elected(world), *draw(Random(1)))
         row = world.faults.inject(fault)
         for number in range(30):
-            world.submit(fault.server, final_repair.put(f"key-{number}", "x" * 100))
+            world.submit(fault.server, client_requests.put(f"key-{number}", "x" * 100))
             world.run(0.05)
         assert row.effect is None or row.effect.count(), fault
         final_repair.heal_and_verify(world)
@@ -109,20 +109,19 @@ def test_worlds_have_the_primitives_that_a_fault_needs(kind):
     assert kind.needs is Needs.SIMULATION or primitives <= set(dir(LiveFaults))
 
 
-@pytest.mark.parametrize("key", ["repair", "mend"])
-def test_disk_repair_and_its_alias(key):
+def test_disk_repair():
     cluster, table, _ = observed_cluster()
     cluster.disk({"node": "all", "stall": "forever"})
-    cluster.disk({"node": "all", key: True})
+    cluster.disk({"node": "all", "repair": True})
     assert table.rows == []
     cluster.put(3)
 
 
-def test_only_clear_faults_ends_a_slow_state_machine():
+def test_clear_faults_can_keep_a_state_machine_slow():
     cluster, table, _ = observed_cluster()
     cluster.slow({"node": "n1", "apply": "1ms"})
     cluster.crash("n2")
-    cluster.calm()
+    cluster.clear_faults({"except": "slow"})
     assert [row.fault for row in table.rows] == [SlowApply("n1", 0.001)]
     cluster.clear_faults()
     assert table.rows == []

@@ -135,7 +135,8 @@ def test_catalog_fault_records_its_start_and_end(kind):
         ("disk,n1,full,0", "stale data,n1"),
         ("disk,n1,fail,sync,EIO", "attach disk,n1,n2"),
         ("disk,n1,slow,50", "disk,n1,slow,1"),
-        ("disk,n1,stall,60", "disk,n1,mend"),
+        ("disk,n1,stall,60", "disk,n1,repair"),
+        ("disk,n1,stall,60", "disk,n1,mend"),  # before 0.7.0
         ("clock,n1,2.0,0.0", "clock,n1,1.0,0.0"),
         ("link,n1,n2,loss=0.5", "link,n1,n2,None"),
         ("dns,n1,fail", "dns,*,repair"),
@@ -155,7 +156,7 @@ def test_fault_ends_everywhere(start, end):
         (["disk,n1,slow,5", "disk,n1,slow,9"], [(1, 2), (2, None)], ["disk,n1,slow,9"]),
         (["disk,n1,slow,5", "disk,n1,slow,5"], [(1, None)], ["disk,n1,slow,5"]),
         (["disk,n1,stall,9", "disk,n1,stall,1"], [(1, 10)], ["disk,n1,stall,7.0"]),
-        (["disk,n1,stall,0.5", "disk,n1,mend"], [(1, 1.5)], []),
+        (["disk,n1,stall,0.5", "disk,n1,repair"], [(1, 1.5)], []),
         (["clog,n1,n2,9", "clog,n1,n2,0.5"], [(1, 2), (2, 2.5)], []),
         (["disk,n1,fail,/data/server/x,EIO"], [(1, 1)], []),
         (["disk,n1,trap,wal", "say,Hello,n1 0.1 0.2", "operator,upgrade", "hold,any,any,any,None"], [], []),

@@ -61,7 +61,7 @@ def test_without_cluster():
 
 @pytest.mark.parametrize(
     ("plugin", "workers", "no_proxy"),
-    [("raftsim.pytest_plugin", "-n1", ""), ("raftsim.pytest_live_cluster", "-n0", "127.0.0.1,localhost")],
+    [("raftsim.pytest_plugin", "-n1", ""), ("raftsim.pytest_plugin.live_hooks", "-n0", "127.0.0.1,localhost")],
 )
 def test_live_fixture_hides_the_inherited_cluster(pytester, monkeypatch, plugin, workers, no_proxy):
     pytester.makeconftest(CONFTEST)

@@ -29,7 +29,7 @@ def test_disk_and_clock_fault_events() -> None:
     assert list(server_changes("n1", ServerFaults(), bad, 90, 101)) == first
     fast = ServerFaults(hangs, bad.clock.adjusted(102, 2, 0), 0.05)
     assert list(server_changes("n1", bad, fast, 90, 102)) == [
-        ["disk", "n1", "mend"],
+        ["disk", "n1", "repair"],
         ["disk", "n1", "stall", "3.000"],
         ["clock", "n1", "2", "0.0"],
         ["slow apply", "n1", "0.05"],

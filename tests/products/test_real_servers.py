@@ -80,7 +80,7 @@ def test_failover_and_peer_removal_under_load(product, tmp_path):
     done = run_isolated(*COMMAND, "run", "x.yaml", "-live", f"-on={product}", "-slack=3", "-json", directory=tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
     report = json.loads(done.stdout)
-    assert [fault["fault"][:5] for fault in report["faults"] if fault["felt"]] == ["isola", "crash", "crash"]
+    assert [fault["fault"][:5] for fault in report["faults"] if fault["effect_count"]] == ["isola", "crash", "crash"]
     assert "No leader for" in report["story"]
     assert "Traceback" not in done.stderr
     assert [path.name for path in tmp_path.iterdir()] == ["x.yaml"]

@@ -361,7 +361,10 @@ def test_only_peers_json_recovers_if_the_leader_also_crashes() -> None:
     status = world.status(leader)
     assert status is not None
     assert "peers.json" in status_reasons.leader(status)[-1]
-    assert diagnosed(world, leader, "given", rounds=1).findings[0].steps[-1].command == "raftsim guide lost-quorum"
+    assert (
+        diagnosed(world, leader, "given", rounds=1).findings[0].steps[-1].command
+        == "raftsim guide recover-from-quorum-loss"
+    )
     for name in world.names:
         world.stop(name)
     world.write_peers_json(leader, {leader: True})

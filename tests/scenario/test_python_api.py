@@ -210,7 +210,7 @@ class FaultyCluster(RuleBasedStateMachine):
 
     def teardown(self) -> None:
         if hasattr(self, "cluster"):
-            self.cluster.calm()
+            self.cluster.clear_faults()
             self.cluster.until({"converged": True}, within="20s")
             self.cluster.expect({"acked": "present"}, {"fresh_write": "ok"})
             self.reached["leader changes"] += self.cluster.leader != self.first_leader
@@ -228,13 +228,6 @@ def test_acknowledged_writes_survive_random_crashes() -> None:
 def test_async_and_generator_functions_are_rejected(body: str) -> None:
     with pytest.raises(BadScenario, match="can't use 'async' or 'yield'"):
         parse(f"\n{body}\n", "x.py")
-
-
-def test_steps_accept_the_legacy_parameter_name() -> None:
-    cluster = Cluster.simulated({})
-    assert not cluster.holds(wish={"leader": "one"})
-    cluster.until(wish={"leader": "one"})
-    assert cluster.holds({"leader": "one"})
 
 
 @pytest.mark.parametrize(

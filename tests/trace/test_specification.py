@@ -44,7 +44,7 @@ steps:
   - put: {count: 3, clients: 3}
     wait: false
   - run: 1s
-  - calm: true
+  - clear_faults: true
   - put: 1
   - until: {converged: true}
 """

@@ -118,10 +118,3 @@ def test_solution_completes_challenge_on_last_move(lessons: dict[str, Any], name
 def test_only_tour_runs_can_be_requested() -> None:
     assert tour_trace("storm") is None
     assert tour_trace("../scenarios/split-vote") is None
-
-
-@pytest.mark.parametrize(
-    "name", ["split-vote", "figure-8/commit-prior-term", "lectures/figure-8/any-log-gets-the-vote"]
-)
-def test_links_from_earlier_tours_still_work(name) -> None:
-    assert tour_trace(name)

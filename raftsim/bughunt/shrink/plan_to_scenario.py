@@ -74,6 +74,6 @@ def _with_ending(document: Document, check: str) -> Document:
     if check not in _FINAL_CHECKS:
         return with_steps(document, [*document["steps"], {"run": "2s"}])
     # A minority that the plan leaves broken would prevent convergence even without a bug.
-    ending: list[Step] = [{"calm": True}, {"until": {"converged": True}, "within": "60s"}]
+    ending: list[Step] = [{"clear_faults": True}, {"until": {"converged": True}, "within": "60s"}]
     document = with_steps(document, [*document["steps"], *ending])
     return {**document, "expect": [{"acked": "present"}]} if check == final_repair.DURABILITY else document

@@ -50,7 +50,6 @@ class Result:
             "schema": "raftsim.shrink/1",
             "file": self.file,
             "failed_check": self.failed_check,
-            "judge": self.failed_check,
             "reason": self.reason,
             "seed": self.seed,
             "mutant": self.mutant,

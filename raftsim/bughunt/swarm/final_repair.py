@@ -8,18 +8,15 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
-from raftsim.bughunt.swarm.client_requests import get, index_of, put, read, write
+from raftsim.bughunt.swarm.client_requests import index_of, read, write
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.faults.kinds.links import Cut
 from raftsim.faults.kinds.processes import Outage, Pause, Stop, Wipe
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import BUSY, OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.world import World
-from raftsim.storm.cluster_queries import converged, leading, members, settled
+from raftsim.storm.cluster_queries import converged, members, settled
 from raftsim.storm.fault_menu import repair_drawn_faults
-
-# Scripts import `get`, `put`, `leading`, and `members` from here, along with `elected`.
-__all__ = ["elected", "get", "leading", "members", "put"]
 
 # Long enough for requests that were waiting for a leader (up to 5 s), including removals, to finish or time out.
 QUIET_S: Final = 6.0
@@ -43,9 +40,6 @@ def heal_and_verify(
     """
     repair(world, dead, corrupt)
     recover(world, retire=retire, dead=dead)
-
-
-settle = heal_and_verify  # an alias (see docs/reference/compatibility.md)
 
 
 def repair(world: World, dead: Collection[str], corrupt: Collection[str]) -> None:

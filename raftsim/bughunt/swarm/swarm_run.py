@@ -48,7 +48,7 @@ from raftsim.trace.file import Header, TraceWriter
 
 # What every tier's swarm provides (see single_run/plan_runner.py), followed by the public names.
 __all__ = ["FACTS", "STORM_S", "execute", "generate", "record", "trace_header", "validate"]
-__all__ += ["Ending", "RunResult", "play", "run"]
+__all__ += ["RunResult", "run"]
 
 FACTS: Final = (*coverage.FACTS, *COUNTED.values())
 STORM_S: Final = 60.0
@@ -78,7 +78,7 @@ class RunResult:
     """
 
     verdict: Verdict
-    judge: str  # `failed_check`, under the name that `dataclasses.asdict` and `replace` must keep
+    failed_check: str
     text: str
     facts: Mapping[str, int]
     drawn: Mapping[str, Any]
@@ -86,11 +86,6 @@ class RunResult:
     events: int
     virtual_s: float
     digest: str
-
-    @property
-    def failed_check(self) -> str:
-        """The name of the check that failed, if any."""
-        return self.judge
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,36 +158,6 @@ def run_traced(
     return recording.result, recording.violation
 
 
-# Aliases (see docs/reference/compatibility.md)
-play = run
-play_traced = run_traced
-Ending = RunResult
-
-
-class Run:
-    """The arguments of `run` as an object, for programs that were written for earlier releases."""
-
-    def __init__(
-        self,
-        seed: int,
-        observers: Iterable[Observer] = (),
-        *,
-        keep_copies: bool = True,
-        machine: Callable[[], Machine] | None = None,
-    ) -> None:
-        self._seed = seed
-        self._observers = observers
-        self._keep_copies = keep_copies
-        self._machine = machine
-
-    def execute(self, for_s: float) -> RunResult:
-        return execute(_plan(self._seed, for_s, self._keep_copies), self._observers, self._machine)
-
-    def play(self, for_s: float) -> RunResult:
-        """An alias of `execute`."""
-        return self.execute(for_s)
-
-
 def _plan(seed: int, storm_s: float, keep_copies: bool) -> RunPlan:
     plan = generate(seed, storm_s)
     return plan if keep_copies else replace(plan, setup={**plan.setup, "keep_copies": False})
@@ -249,7 +214,7 @@ class Execution:
         self._flush()
         return RunResult(
             verdict=verdict,
-            judge=failed_check,
+            failed_check=failed_check,
             text=text,
             facts=dict(sorted(self._storm.seen.items())),
             drawn=self._drawn(),

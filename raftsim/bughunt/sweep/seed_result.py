@@ -61,7 +61,7 @@ class Result:
         """Return the result as JSON data."""
         values = asdict(self)
         del values["problem"]
-        return {"schema": "raftsim.seed/1", "signature": self.signature, **values, "judge": self.failed_check}
+        return {"schema": "raftsim.seed/1", "signature": self.signature, **values}
 
 
 def signature(failed_check: str, text: str) -> str:

@@ -34,7 +34,6 @@ def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> SweepR
                 "signature": name,
                 "verdict": group.verdict,
                 "failed_check": group.failed_check,
-                "judge": group.failed_check,
                 "text": group.text,
                 "count": len(group.seeds),
                 "first_seed": min(group.seeds),

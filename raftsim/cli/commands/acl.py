@@ -44,7 +44,7 @@ acl.add_command(token)
 def bootstrap(client: Client, *, path: str, form: OutputFormat | None) -> None:
     """Create the cluster's initial management token.
 
-    You can only bootstrap a cluster once. To replace a lost token, see 'raftsim guide a-lost-management-token'.
+    You can only bootstrap a cluster once. To replace a lost token, see 'raftsim guide secure-a-cluster'.
 
     If you pass a path, the token's secret is read from that file. Use - to read it from standard input.
     """

@@ -23,7 +23,7 @@ from raftsim.cli.commands.cluster_shared import name_option, node_argument, open
 from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
 from raftsim.faults.fault import Needs, ServerFault
 from raftsim.faults.kinds.disks import DiskFault
-from raftsim.faults.parameters import REPAIR_KEYS
+from raftsim.faults.parameters import REPAIR_KEY
 from raftsim.faults.table import Repair
 from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.log_corruption import restore_log
@@ -32,7 +32,6 @@ from raftsim.scenario.language.write_faults import repair_step
 
 _Kind = type[ServerFault[Any]]
 
-_REPAIR: Final = REPAIR_KEYS[0]
 _DISK_FAULTS: Final = {key: kind for key, kind in DISK_FAULTS.items() if kind.needs < Needs.SIMULATION}
 _LASTS: Final = "Faults stay in effect across restarts, until you run 'raftsim cluster heal -all'."
 _EXAMPLES: Final = {
@@ -78,7 +77,7 @@ def _step_command(kind: _Kind) -> click.Command:
 def _disk_command() -> click.Command:
     def run(*, name: str | None, node: str, **options: str | bool | None) -> None:
         given = given_options(options)
-        repairs = given.pop(_REPAIR, None) is not None
+        repairs = given.pop(REPAIR_KEY, None) is not None
         values = {_DISK_FAULTS[key]: _values(_DISK_FAULTS[key], given) for key in given}
         cluster = open_cluster(name)
         servers = select_servers(cluster, node)
@@ -94,7 +93,7 @@ def _disk_command() -> click.Command:
         if given:
             show_injected(cluster, [InjectedFault(DiskFault.name, (servers,), tuple(given.items()))])
 
-    options = [*map(_disk_option, _DISK_FAULTS.values()), key_option(_REPAIR, "", "Clear the disk's faults.")]
+    options = [*map(_disk_option, _DISK_FAULTS.values()), key_option(REPAIR_KEY, "", "Clear the disk's faults.")]
     return _declare(DiskFault.name, "Inject or clear a disk fault.", options, run)
 
 

@@ -9,7 +9,7 @@ from typing import Final
 import click
 
 from raftsim.base.errors import Failure
-from raftsim.base.manual import current_reference, scenarios_of, search, section, sections, topics, visible_text
+from raftsim.base.manual import scenarios_of, search, section, sections, topics, visible_text
 from raftsim.cli.arguments.go_style_options import closest, command
 from raftsim.cli.arguments.shell_completion import starting_with
 from raftsim.cli.printing.fitted_table import Cell, described_list
@@ -41,7 +41,7 @@ def guide(*, topic: tuple[str, ...]) -> None:
         page("".join(f"{_listing(heading, rows)}\n\n" for heading, rows in sections().items()))
         return
     query = " ".join(topic)
-    name_or_terms, title = current_reference(query)
+    name_or_terms, _, title = query.partition("#")
     pages = search(name_or_terms)
     if title and not any(section(visible_text(topics()[name]), title) for name in pages):
         pages = search(title) or pages  # The section may have moved to another page.

@@ -88,7 +88,6 @@ def _to_json(search: Search, points: tuple[BranchPoint, BranchPoint] | None) -> 
     return {
         "schema": "raftsim.inevitable/1",
         "failed_check": search.failed.failed_check,
-        "judge": search.failed.failed_check,
         "reason": search.failed.reason,
         "last": last and last.events,
         "way": last and last.continuation,

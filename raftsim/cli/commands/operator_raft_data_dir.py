@@ -104,7 +104,7 @@ def peers_json(client: Client, *, data_dir: str) -> None:
 
     Use this file to recover a cluster that has permanently lost a majority of its servers. Delete the lost servers from
     the file. Then copy it to server/raft in each remaining server's data directory before you start that server. See
-    'raftsim guide lost-quorum' for details.
+    'raftsim guide recover-from-quorum-loss' for details.
 
     You can query a running server even if there's no leader.
     """

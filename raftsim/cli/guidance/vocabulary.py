@@ -79,7 +79,7 @@ PHRASES: Final = {
     "why": ("health|healthcheck|doctor|diagnose|debug|troubleshoot|fix|alarm", "endpoint|check health", "alarm list"),
     "guide": ("doc|documentation|manual|man|readme|howto|faq",),
     "guide tutorial": ("tutorial|intro|quickstart", "getting|get started"),
-    "guide lost-quorum": ("recover|recovery|repair", "lost|recover quorum"),
+    "guide recover-from-quorum-loss": ("recover|recovery|repair", "lost|recover quorum"),
     "ui": ("web|webui|gui|browser|open|learn|tour|visualize|view",),
     "drill": ("practice|practise|exercise|train|game",),
     "run": ("simulate|sim|play", "run scenario"),

@@ -174,7 +174,7 @@ class Recovery:
             if peers_path(node).exists():
                 raise ClusterError(
                     f"{peers_path(node)} would force a recovery as soon as {name} starts. Delete the file, and try "
-                    "again. To recover by hand instead, see 'raftsim guide lost-quorum'"
+                    "again. To recover by hand instead, see 'raftsim guide recover-from-quorum-loss'"
                 )
 
     def _undo_faults(self, plan: RecoveryPlan) -> Iterator[Step]:

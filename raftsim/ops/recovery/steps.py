@@ -139,7 +139,7 @@ def _check_stopped(cluster: LocalCluster, addresses: tuple[str, ...]) -> None:
         except OSError as error:
             raise ClusterError(
                 f"can't confirm that the member at {address} is stopped: {error}. To recover by hand, "
-                "see 'raftsim guide lost-quorum'"
+                "see 'raftsim guide recover-from-quorum-loss'"
             ) from None
         raise ClusterError(f"a process is still listening at {address}, a member's address. Stop it, and try again")
 

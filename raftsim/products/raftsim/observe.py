@@ -32,7 +32,7 @@ class RaftsimObserver(Observer):
     repairs = Repairs(
         permissions="raftsim needs a token with operator:read: set NOMAD_TOKEN",
         log_access="Pass the leader's address to -address",
-        recovery_guide="raftsim guide lost-quorum",
+        recovery_guide="raftsim guide recover-from-quorum-loss",
     )
     silence_s = 1.0
     commit_s = 1.0

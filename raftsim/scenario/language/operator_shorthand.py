@@ -136,8 +136,8 @@ class Translator:
 
 
 def _starts_all_servers(verb: str, values: Sequence[str]) -> bool:
-    if verb in ("clear_faults", "calm"):
-        return all(value.lower() == "true" for value in values)
+    if verb == "clear_faults":
+        return all(value.lower() in ("true", "{except: slow}") for value in values)
     return verb in _STARTS and list(values) == ["all"]
 
 

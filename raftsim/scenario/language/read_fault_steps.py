@@ -13,7 +13,7 @@ from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import LinkFault
 from raftsim.faults.kinds.processes import Crash, Outage, Pause, Wipe
 from raftsim.faults.kinds.slow_apply import SlowApply
-from raftsim.faults.parameters import REPAIR_KEYS
+from raftsim.faults.parameters import REPAIR_KEY
 from raftsim.faults.partition_shapes import SHAPES
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.argument_types import MappingStep, Selected, SelectorStep, Servers
@@ -60,11 +60,12 @@ _LINK: Final = {
 _DISK_FAULTS: Final = {
     key: parameter_schemas(kind.parameters()).get(key, schemas.TRUE) for key, kind in DISK_FAULTS.items()
 }
-_DISK: Final = {"node": schemas.SELECTOR, **_DISK_FAULTS, **dict.fromkeys(REPAIR_KEYS, schemas.TRUE)}
+_DISK: Final = {"node": schemas.SELECTOR, **_DISK_FAULTS, REPAIR_KEY: schemas.TRUE}
 # Links can only be healed all at once, and `restart` also waits for the servers.
 _CLEARABLE: Final = {
     name: schemas.SELECTOR for name, kind in STEP_FAULTS.items() if not issubclass(kind, LinkFault | Outage)
 }
+_CLEAR_FAULTS: Final = {**_CLEARABLE, "except": schemas.enum_of((SlowApply.name,))}
 
 
 def _hold(block: Block, field: Field, names: Names) -> fault_actions.Hold:
@@ -129,12 +130,12 @@ def _disk(block: Block, field: Field, names: Names) -> InjectFault | RepairFault
     server = spec.require("node", names.selector, ALL)
     keys = [key for key in spec.entries if key != "node"]
     if len(keys) != 1:
-        hint = did_you_mean("", [*DISK_FAULTS, REPAIR_KEYS[0]])
+        hint = did_you_mean("", [*DISK_FAULTS, REPAIR_KEY])
         raise field.problem(f"'disk' requires exactly one fault{hint}, got {field.show()}")
     (key,) = keys
     if _DISK[key] == schemas.TRUE:
         spec.get(key, _true, None)
-    if key in REPAIR_KEYS:
+    if key == REPAIR_KEY:
         return RepairFault(DiskFault, server, "disk", key, field.render(), names.bind(block))
     kind = DISK_FAULTS[key]
     return InjectFault(kind, server, names.bind(block), read_parameters(spec, kind.parameters(), ()), field.render())
@@ -154,18 +155,16 @@ def _heal(_block: Block, field: Field, _names: Names) -> Heal:
 def _clear_faults(_block: Block, field: Field, names: Names) -> ClearFaults | RepairFault:
     if not field.is_mapping:
         _true(field)
-        return ClearFaults("clear_faults")
-    spec = field.block("'clear_faults'", _CLEARABLE)
+        return ClearFaults()
+    spec = field.block("'clear_faults'", _CLEAR_FAULTS)
     if len(spec.entries) != 1:
         raise field.problem(f"expected true or exactly one fault{did_you_mean('', _CLEARABLE)}, got {field.show()}")
     (name,) = spec.entries
+    if name == "except":
+        spec.entries[name][1].choice((SlowApply.name,))
+        return ClearFaults(kept=(SlowApply,))
     servers = spec.require(name, names.selector, ALL)
     return RepairFault(STEP_FAULTS[name], servers, "clear_faults", name, field.render(), needs_fault=True)
-
-
-def _calm(_block: Block, field: Field, _names: Names) -> ClearFaults:
-    _true(field)
-    return ClearFaults("calm", kept=(SlowApply,))
 
 
 def _true(field: Field) -> bool:
@@ -225,13 +224,9 @@ class FaultSteps(StepMethods):
     def heal(self, links: str = "all") -> None:
         """Heal all cuts and partitions, and reset every link to its initial properties."""
 
-    @step(_clear_faults, one_of(schemas.TRUE, {**object_with(_CLEARABLE), "minProperties": 1, "maxProperties": 1}))
+    @step(_clear_faults, one_of(schemas.TRUE, {**object_with(_CLEAR_FAULTS), "minProperties": 1, "maxProperties": 1}))
     def clear_faults(self, faults: bool | dict[str, Any] = True) -> None:
         """Stop background faults, clear all faults, and bring back stopped and paused servers.
 
-        `{slow: n2}` clears only that fault on those servers.
+        `{slow: n2}` clears only that fault on those servers, and `{except: slow}` clears everything but `slow`.
         """
-
-    @step(_calm, schemas.TRUE)
-    def calm(self, everything: bool = True) -> None:
-        """The same as `clear_faults: true`, except that `slow` stays in effect."""

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from itertools import zip_longest
 from typing import Any
 
+from raftsim.faults.parameters import REPAIR_KEY
 from raftsim.scenario.language.inline_syntax import parse_step
 from raftsim.scenario.language.operator_shorthand import FILE_SHORTHAND, PLAN_SHORTHAND, UNSUPPORTED, Translator
 from raftsim.scenario.language.problems import BadScenario, FieldError
@@ -31,6 +32,7 @@ def standardize_verbs(root: Field, *, planned: bool = False) -> None:
         return
     has_shorthand = False
     for step in _all_steps(steps):
+        _replace_old_keys(step)
         _replace_synonym(step)
         has_shorthand |= _is_shorthand(step, planned=planned)
     if has_shorthand:
@@ -65,6 +67,18 @@ def _is_shorthand(step: Field, *, planned: bool) -> bool:
     if verb in PLAN_SHORTHAND:
         return planned and len(step.node.value) == 1
     return verb in FILE_SHORTHAND or verb in UNSUPPORTED
+
+
+def _replace_old_keys(step: Field) -> None:
+    """Rewrite `calm` and a disk's `mend`, which scenarios that were saved before 0.7.0 can contain."""
+    for position, (key, value) in enumerate(step.node.value):
+        if key.value == "calm" and Field(value, step.problems).word.lower() == "true":
+            key.value = "clear_faults"
+            step.node.value[position] = key, _node_at({"except": "slow"}, value.start_mark)
+        elif key.value == "disk" and value.id == "mapping":
+            for fault, _ in value.value:
+                if fault.value == "mend":
+                    fault.value = REPAIR_KEY
 
 
 def _replace_synonym(step: Field) -> None:

@@ -22,7 +22,7 @@ _PROBES: Final = (
     ClientGroup("probe_first_leader", count=2, mix=_READS, rate=10.0, patience_s=0.0, sticky=True),
 )
 # After these steps, a deposed leader can learn about its successor.
-_REPAIRS: Final = ("heal", "resume", "clear_faults", "calm")
+_REPAIRS: Final = ("heal", "resume", "clear_faults")
 _NEXT_READ_S: Final = 2 * ANSWER_TIMEOUT_S  # long enough for a reader to give up on one request and send another
 _LAST_PROBE: Final = "last probe"  # a mark that no scenario can bind, because it contains a space
 

@@ -142,7 +142,6 @@ class Heal:
 class ClearFaults:
     """Stop the background faults, clear every fault except those of the `kept` classes, and start all servers."""
 
-    verb: str
     kept: tuple[type[AnyFault], ...] = ()
 
     async def execute(self, context: RunContext) -> None:
@@ -152,7 +151,7 @@ class ClearFaults:
         clear_all_but_outages(table, self.kept)
         restarted = [name for name in context.target.names if table.repair(Outage, name)]
         started = f": started {', '.join(restarted)}" if restarted else ""
-        context.say(f"{self.verb}{started}", verb=self.verb)
+        context.say(f"clear_faults{started}", verb="clear_faults")
 
 
 def clear_all_but_outages(table: FaultTable[Any], kept: tuple[type[AnyFault], ...] = ()) -> None:

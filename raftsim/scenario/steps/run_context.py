@@ -438,7 +438,6 @@ class Ended(Exception):
         failed_check: str = "",
         *,
         state: str = "",
-        judge: str = "",
         advice: str = "",
     ) -> None:
         self.verdict = verdict
@@ -446,13 +445,8 @@ class Ended(Exception):
         self.state = state
         self.advice = advice
         self.reason = with_state(self.problem, state, advice)
-        self.failed_check = failed_check or judge
+        self.failed_check = failed_check
         super().__init__(self.reason)
-
-    @property
-    def judge(self) -> str:
-        """An alias of `failed_check`."""
-        return self.failed_check
 
 
 @dataclass(frozen=True, slots=True)

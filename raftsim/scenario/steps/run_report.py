@@ -40,7 +40,6 @@ class Checked:
 class FaultJson(TypedDict):
     fault: str
     effect_count: int
-    felt: int  # an alias of `effect_count`
 
 
 class ReportJson(TypedDict):
@@ -52,7 +51,6 @@ class ReportJson(TypedDict):
     verdict: Verdict
     reason: str
     failed_check: str
-    judge: str  # an alias of `failed_check`
     line: int
     seed: int
     story: str
@@ -113,16 +111,6 @@ class Report:
     figures: Figures = field(default_factory=Figures)
 
     @property
-    def judge(self) -> str:
-        """An alias of `failed_check`."""
-        return self.failed_check
-
-    @property
-    def judgement(self) -> CheckResult | None:
-        """An alias of `history_result`."""
-        return self.history_result
-
-    @property
     def reason(self) -> str:
         """The full message for users: the problem, followed by any advice and the cluster state."""
         return with_state(self.problem, self.state, self.advice)
@@ -143,12 +131,11 @@ class Report:
             "verdict": self.verdict,
             "reason": self.reason,
             "failed_check": self.failed_check,
-            "judge": self.failed_check,
             "line": self.line,
             "seed": self.seed,
             "story": self.story,
             "figures": self.figures.plain(),
-            "faults": [{"fault": fault, "effect_count": count, "felt": count} for fault, count in self.faults],
+            "faults": [{"fault": fault, "effect_count": count} for fault, count in self.faults],
             "checked": asdict(self.checked),
             "digest": self.digest,
             "events": self.events,

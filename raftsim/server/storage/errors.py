@@ -10,7 +10,8 @@ from typing import Final
 REMEDY: Final = (
     "This server has lost data that it promised to keep, so it can't safely continue. If the other servers have a "
     "leader, move its data directory aside and restart it. It will rejoin as a non-voter and regain its vote once it "
-    "has caught up. Otherwise, keep the directory, and restore their quorum first (see 'raftsim guide lost-quorum')"
+    "has caught up. Otherwise, keep the directory, and restore their quorum first "
+    "(see 'raftsim guide recover-from-quorum-loss')"
 )
 
 

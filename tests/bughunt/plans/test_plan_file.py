@@ -112,7 +112,7 @@ def test_json_reports_the_injected_faults_and_the_checked_operations(capsys):
     Path("plan.yaml").write_text(PLAN + "  - {step: 3, at_s: 2.6, pause: {server: n7}}\n")
     assert main(["run", "plan.yaml", "-json"]) == 0
     report = json.loads(capsys.readouterr().out)
-    assert report["faults"] == [{"fault": "crash", "effect_count": 1, "felt": 1}]
+    assert report["faults"] == [{"fault": "crash", "effect_count": 1}]
     assert {key for key, count in report["checked"].items() if not count} == {"expected_reads", "snapshot_installs"}
 
 

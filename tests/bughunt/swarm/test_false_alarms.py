@@ -20,6 +20,7 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, REFUSED, TransferLeadership
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import members
 
 
 def world_with_slow_snapshots():
@@ -49,7 +50,7 @@ def test_broken_server_only_keeps_a_link_with_pre_vote(pre_vote):
 
 def test_server_may_reject_a_request_while_it_receives_a_snapshot():
     world = world_with_slow_snapshots()
-    name = final_repair.members(world)[0]
+    name = members(world)[0]
     world.crash(name)
     write_past_a_snapshot(world)
     world.restart(name)

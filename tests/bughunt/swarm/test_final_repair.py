@@ -20,6 +20,7 @@ from raftsim.server.requests import BUSY, OK
 from raftsim.server.storage.frames import ALIGNMENT
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import leading
 from tests.bughunt.swarm.test_swarm_run import first_violated
 from tests.sim.scenes import change, changes, followers, start_change
 
@@ -68,7 +69,7 @@ def test_cluster_that_does_not_recover_is_a_violation(monkeypatch: pytest.Monkey
     """The network is never healed, so the run must not pass."""
     monkeypatch.setattr(World, "heal", lambda _, **_options: None)
     monkeypatch.setattr(final_repair, "CONVERGE_S", 5.0)
-    assert first_violated().judge in {final_repair.CONVERGENCE, final_repair.SERVICE}
+    assert first_violated().failed_check in {final_repair.CONVERGENCE, final_repair.SERVICE}
 
 
 @pytest.mark.parametrize("inspections", [1, 2])
@@ -129,13 +130,13 @@ def test_final_write_waits_for_a_membership_change_that_fills_the_limit() -> Non
     world = cluster_with_a_small_write_limit()
     removed = followers(world)[-1]
     start_change(world, world.leader(), changes(world, **{removed: REMOVE}))
-    assert final_repair.leading(world).uncommitted_bytes > 100
+    assert leading(world).uncommitted_bytes > 100
     assert world.request(world.leader(), put("key", "value")).reason == BUSY
     final_repair.serve(world)
 
 
 def test_leader_that_stays_busy_is_a_violation() -> None:
     world = cluster_with_a_small_write_limit()
-    final_repair.leading(world).uncommitted_bytes += 100
+    leading(world).uncommitted_bytes += 100
     with pytest.raises(InvariantViolated, match="refused: busy"):
         final_repair.serve(world)

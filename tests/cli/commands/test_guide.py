@@ -9,28 +9,12 @@ import pytest
 
 import raftsim
 from raftsim.base import manual
-from raftsim.base.moved_topics import MOVED_SECTIONS, MOVED_TOPICS
 from raftsim.cli.command_tree import OVERVIEW
 from raftsim.cli.main import main
 from raftsim.cli.printing import markdown_text
 from raftsim.scenario.library import names
 
 TOPICS = manual.topics()
-# Each entry is a page, followed by the anchors of its sections.
-RELEASED_PAGES = re.split(r"\n(?=\S)", Path(__file__).with_name("guide_topics_0.4.0.txt").read_text(encoding="utf-8"))
-OLD_TOPICS = """
-    a-lost-management-token add-and-replace-servers back-up-and-restore benchmarks break-a-cluster-from-the-page
-    check-a-maintenance choose-election-timeouts commands compatibility configuration elect-a-worker explore-every-run
-    from-a-failing-seed-to-a-scenario hold-a-lecture http-api judge-a-history learn-raft-by-breaking-it
-    let-autopilot-clean-up limits look-at-a-run nomad-and-raftsim one-raft-two-worlds own-raft plan-common-maintenance
-    plant-a-bug planted-bugs play-a-famous-outage publish-the-page published-measurements read-a-trace
-    remove-a-dead-peer remove-a-server remove-the-leader repeat-published-measurements report-data restart-and-upgrade
-    rolling-restart run-agents run-as-a-service run-three-agents-by-hand scenario-language scenarios send-a-report
-    simulated-against-live simulated-and-live survive-a-lost-quorum sweep-and-shrink sweep-many-seeds take-a-server-out
-    templates test-in-virtual-time test-your-client trace-events train-for-an-outage turn-on-acls turn-on-tls tutorial
-    upgrade-every-server use-the-client use-the-page what-is-durable-when when-addresses-change write-a-scenario
-    write-a-state-machine write-your-own-raft
-"""
 
 
 def test_index_lists_every_topic_once(capsys: pytest.CaptureFixture[str]) -> None:
@@ -118,7 +102,7 @@ def shown(words: str, capsys: pytest.CaptureFixture[str]) -> str:
 
 
 def test_partial_topic_name_matches(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["guide", "lost-quorum"]) == 0
+    assert main(["guide", "quorum-loss"]) == 0
     out = capsys.readouterr().out
     assert out.startswith("Recover from quorum loss\n=")
     assert out.endswith("\nTry it: raftsim run lost-quorum -watch\n")
@@ -159,39 +143,17 @@ def test_search_terms_open_the_matching_page(words: str, title: str, capsys: pyt
 @pytest.mark.parametrize(
     ("words", "title"),
     [
-        ("turn-on-acls", "Turn on ACLs"),
         ("turn-on-tls#replace-a-certificate", "Replace a certificate"),
-        ("configuration#introduce-a-key", "Introduce a key"),
-        ("remove-a-server#remove-the-leader", "Remove the leader"),
-        ("what-is-durable-when#every-way-a-disk-can-fail", "Every way a disk can fail"),
-        ("elect-a-worker", "Elect a worker"),
-        ("report-data", "Report data"),
-        ("http-api#members", "Raft operator API"),
-        ("http-api#Server status", "Server status"),
-        ("configuration#histories", "Histories"),
+        ("extensions-api#Server status", "Server status"),
+        ("configuration#introduce-a-key", "Introduce a key"),  # on another page
     ],
 )
-def test_link_from_an_old_release_opens_the_moved_section(words, title, capsys) -> None:
+def test_link_opens_its_section(words, title, capsys) -> None:
     assert shown(words, capsys) == title
 
 
 def test_multiple_matches_are_listed(capsys: pytest.CaptureFixture[str]) -> None:
     assert "\n  script-a-failover-in-shell " in shown("script failover", capsys)
-
-
-@pytest.mark.parametrize("topic", OLD_TOPICS.split())
-def test_topics_from_old_releases_open_a_single_page(topic: str) -> None:
-    assert len(manual.search(topic)) == 1
-
-
-@pytest.mark.parametrize("entry", RELEASED_PAGES, ids=lambda entry: entry.split()[0])
-def test_every_released_page_and_section_is_still_found(entry: str) -> None:
-    topic, *anchors = entry.split()
-    assert len(manual.search(topic)) == 1
-    for anchor in anchors:
-        page, heading = manual.current_reference(f"{topic}#{anchor}")
-        text = manual.visible_text(TOPICS[page])
-        assert not heading or manual.section(text, heading), f"add {topic}#{anchor} to MOVED_SECTIONS"
 
 
 def test_single_section_is_shown(capsys: pytest.CaptureFixture[str]) -> None:
@@ -215,9 +177,8 @@ def test_guides_and_scenarios_refer_to_each_other(capsys: pytest.CaptureFixture[
 def test_hints_refer_to_existing_topics() -> None:
     sources = Path(raftsim.__path__[0]).rglob("*.py")
     named = {name for path in sources for name in re.findall(r"raftsim guide ([a-z][a-z-]+)", path.read_text())}
-    assert "lost-quorum" in named
-    for name in named:
-        assert manual.search(name), name
+    assert "recover-from-quorum-loss" in named
+    assert named - TOPICS.keys() == {"disk"}  # the example of a search
 
 
 def test_indented_code_keeps_its_lines() -> None:
@@ -232,19 +193,12 @@ def test_block_quote_keeps_its_marker_on_every_line() -> None:
 
 def test_hidden_setup_is_not_shown(capsys: pytest.CaptureFixture[str]) -> None:
     assert "cluster node kill" in TOPICS["recover-from-quorum-loss"].read_text()
-    assert main(["guide", "lost-quorum"]) == 0
+    assert main(["guide", "recover-from-quorum-loss"]) == 0
     assert not re.search(r"<!--|-->|wait_for_catch_up|node wipe \$name", capsys.readouterr().out)
 
 
-@pytest.mark.parametrize(("old_name", "reference"), (MOVED_TOPICS | MOVED_SECTIONS).items())
-def test_every_moved_topic_points_to_an_existing_section(old_name: str, reference: str) -> None:
-    page, _, heading = reference.partition("#")
-    assert list(manual.search(old_name)) == [page]
-    assert not heading or manual.section(manual.visible_text(TOPICS[page]), heading)
-
-
 def test_repair_guide_starts_with_the_repair(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["guide", "lost-quorum"]) == 0
+    assert main(["guide", "recover-from-quorum-loss"]) == 0
     assert "    raftsim cluster recover" in capsys.readouterr().out.splitlines()[:12]
 
 

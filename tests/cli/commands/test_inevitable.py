@@ -38,7 +38,7 @@ def test_failure_is_avoidable_until_the_step_that_causes_it(tmp_path: Path, caps
     ]
     assert main(["inevitable", str(file), "-seed=3", "-json"]) == 0
     found = json.loads(capsys.readouterr().out)
-    assert found["failed_check"] == found["judge"] == "expectation"
+    assert found["failed_check"] == "expectation"
     assert found["way"] == SKIP_STEPS
     assert found["without"] == found["last"] + 2
 

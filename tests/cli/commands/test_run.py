@@ -52,7 +52,6 @@ def test_json_output(capsys: pytest.CaptureFixture[str]) -> None:
         "verdict": "pass",
         "reason": "",
         "failed_check": "",
-        "judge": "",
         "line": 0,
         "seed": 42,
         "story": one["story"],
@@ -63,7 +62,7 @@ def test_json_output(capsys: pytest.CaptureFixture[str]) -> None:
         "events": one["events"],
         "virtual_s": one["virtual_s"],
     }
-    assert all(fault["felt"] for fault in one["faults"])
+    assert all(fault["effect_count"] for fault in one["faults"])
     assert one["story"].startswith("No leader for ")
     assert one["checked"]["acknowledged_writes"] >= 40
     assert len(one["digest"]) == 32

@@ -52,7 +52,7 @@ def test_report_covers_multiple_runs_with_a_mutant(work: Path) -> None:
     broken, passed = json.loads((work / "run.json").read_text())["runs"]
     assert (broken["facts"]["verdict"], passed["facts"]["verdict"]) == ("violated", "pass")
     (violated,) = [found for found in broken["trace"]["invariants"] if found["violation"]]
-    assert violated["name"] == broken["facts"]["failed_check"] == broken["facts"]["judge"] == "commit quorum"
+    assert violated["name"] == broken["facts"]["failed_check"] == "commit quorum"
     assert violated["violation"]["causes"]
 
 

@@ -82,7 +82,6 @@ def test_json_output(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
         "schema": "raftsim.shrink/1",
         "file": "too-much-shrunk.yaml",
         "failed_check": "expectation",
-        "judge": "expectation",
         "seed": 3,
         "mutant": "",
         "steps": 3,

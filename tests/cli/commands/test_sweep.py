@@ -80,7 +80,7 @@ def test_failures_include_a_replay_command(tmp_path: Path, capsys: Capture) -> N
     assert f"Replay: raftsim run {SCENARIO} -seed=4\n" in out
     assert sorted(path.name for path in (tmp_path / "x").glob("seed-*")) == [f"seed-{seed}.json" for seed in (4, 5, 6)]
     kept = json.loads((tmp_path / "x" / "seed-5.json").read_text())
-    assert (kept["seed"], kept["verdict"], kept["judge"]) == (5, "failed", "exception")
+    assert (kept["seed"], kept["verdict"], kept["failed_check"]) == (5, "failed", "exception")
     assert kept["failed_check"] == "exception"
     suite = ET.parse(tmp_path / "j.xml").getroot()[0]
     assert (suite.get("tests"), suite.get("failures"), len(suite)) == ("3", "3", 3)

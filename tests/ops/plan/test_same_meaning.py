@@ -56,7 +56,11 @@ EXPANDED = [  # -do, the file's steps, and the plan
         "crash: b, clear_faults: true, restart: b",
         "crash b; clear_faults true; stop b; start b",
     ),
-    ("crash b; calm; restart b", "crash: b, calm: true, restart: b", "crash b; calm true; stop b; start b"),
+    (
+        "crash b; clear_faults except slow; restart b",
+        "crash: b, calm: true, restart: b",
+        "crash b; clear_faults {except: slow}; stop b; start b",
+    ),
     ("repeat 2 steps [restart: b]", "{repeat: 2, steps: [restart: b]}", "stop b; start b; stop b; start b"),
     ("leave b", "leave: b", "leave b"),
     ("crash b; leave b", "crash: b, leave: b", "crash b; remove b"),

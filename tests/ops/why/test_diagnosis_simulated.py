@@ -30,7 +30,7 @@ from tests.products.survey_json import load_survey
 from tests.sim.scenes import change
 
 REMOVE = "raftsim operator raft remove-peer -address=http://n1 -peer-address=127.0.0.1:46"
-GUIDE = "raftsim guide lost-quorum"
+GUIDE = "raftsim guide recover-from-quorum-loss"
 
 
 def running_cluster(nodes: int) -> World:

@@ -110,9 +110,9 @@ def test_disk_and_clock_faults_are_recorded() -> None:
     assert target.wait(lambda: target.leader() not in (None, leader), 10)
     runner.notice({"crash": leader})  # the disk fault caused this crash
     assert "crash" not in runner.script
-    runner.do({"disk": {"node": leader, "mend": True}})
+    runner.do({"disk": {"node": leader, "repair": True}})
     assert runner.do({"restart": leader}) == f"restarted {leader}"
-    runner.do({"disk": {"node": leader, "mend": True}})  # the disk is no longer faulty
+    runner.do({"disk": {"node": leader, "repair": True}})  # the disk is no longer faulty
     runner.notice({"crash": leader})
     assert f"crash: {leader}" in runner.script
     target.fault_table.world.crash(leader)

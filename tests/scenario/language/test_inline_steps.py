@@ -21,7 +21,7 @@ STEPS = {
     "stop n1, n2": "{stop: [n1, n2]}",
     "stop others leader": "{stop: {others: leader}}",
     "heal": "{heal: all}",
-    "calm": "{calm: true}",
+    "clear_faults except slow": "{clear_faults: {except: slow}}",
     "run 2s throughout leader one, term unchanged": "{run: 2s, throughout: {leader: one, term: unchanged}}",
     "put 20 acked >= 3 wait true": '{put: 20, acked: ">= 3", wait: true}',
     "isolate others leader": "{isolate: {others: leader}}",

@@ -227,7 +227,7 @@ BROKEN = {
         "3:22: unknown key 'stal' in 'disk' (did you mean 'stall'?)",
     ],
     HEAD + "  - disk: {node: n1, fail: syn}\n": ["3:28: unknown value 'syn' (did you mean 'sync'?)"],
-    HEAD + "  - disk: {node: n1, mend: false}\n": ["3:28: this key only accepts true"],
+    HEAD + "  - disk: {node: n1, repair: false}\n": ["3:30: this key only accepts true"],
     HEAD + "  - clock: {node: n1}\n": ["3:12: 'clock' requires 'rate' or 'jump', got {node: n1}"],
     HEAD + "  - clock: {node: n1, rate: 0}\n": ["3:29: expected a number between 0.001 and 1000, got 0"],
     HEAD + "  - slow: {node: n1}\n": ["3:11: missing required key 'apply'"],

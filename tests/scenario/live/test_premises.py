@@ -140,9 +140,8 @@ def test_probes_detect_a_deposed_leader_that_still_serves_reads(monkeypatch, end
     assert run_simulated(scenario, 1, print).failed_check == "linearizability"
 
 
-@pytest.mark.parametrize("verb", ["clear_faults", "calm"])
-def test_probes_run_before_faults_are_cleared(verb):
-    scenario = with_probes(parse(f"name: x\nsteps: [{verb}: true]", "x"))
+def test_probes_run_before_faults_are_cleared():
+    scenario = with_probes(parse("name: x\nsteps: [clear_faults: true]", "x"))
     assert isinstance(scenario.steps[0].action, ProbeDeposedLeader)
 
 

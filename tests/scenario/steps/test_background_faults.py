@@ -1,4 +1,4 @@
-"""Background faults, and the `calm` step that clears them."""
+"""Background faults, and the `clear_faults` step that clears them."""
 
 import pytest
 
@@ -17,7 +17,7 @@ background:
 steps:
   - until: {leader: one}
   - run: 6s
-  - calm: true
+  - clear_faults: true
   - until: {converged: true}
 """
 FAULTS = {
@@ -66,18 +66,18 @@ def test_same_seed_injects_the_same_faults() -> None:
     assert simulate(text)[0].digest == simulate(text)[0].digest
 
 
-def test_calm_clears_all_faults() -> None:
+def test_clear_faults_clears_all_faults() -> None:
     text = (
         "name: x\ncluster: {nodes: 5}\nclock: {n1: {drift: 1%, max_error: 10ms}}\nsteps:\n  - until: {leader: one}\n"
         "  - crash: n2\n  - pause: n3\n  - disk: {node: n1, slow: 5}\n  - put: 5\n  - isolate: n4\n  - run: 5s\n"
-        "  - calm: true\n  - until: {converged: true}\nexpect: {fresh_write: ok}\n"
+        "  - clear_faults: true\n  - until: {converged: true}\nexpect: {fresh_write: ok}\n"
     )
     report, output = simulate(text)
     assert report.verdict == PASS, report.reason
-    assert "calm: started n2" in output
+    assert "clear_faults: started n2" in output
 
 
-def test_fault_active_until_calm_is_not_vacuous() -> None:
+def test_fault_active_until_cleared_is_not_vacuous() -> None:
     """This seed's only fault is a partition that is still active when the background faults stop."""
     storm = load(str(names()["storm"]))
     assert run_simulated(storm, 176, lambda _: None).verdict == PASS

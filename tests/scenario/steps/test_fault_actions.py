@@ -142,7 +142,10 @@ def test_fault_takes_effect_on_live_servers(name: str, tmp_path: Path, capsys: p
         ("  - partition: [[n1, n2, n3], [n3]]\n  - run: 1s\n", "no messages were dropped"),
         ("  - isolate: n1\n  - run: 2s\n  - partition: [[n1], [n2, n3]]\n  - run: 1s\n", "were already cut"),
         ("  - disk: {node: follower:1, stall: forever}\n  - run: 1s\n", "the fault had no effect on"),
-        ("  - disk: {node: n1, slow: 9}\n  - disk: {node: n1, mend: true}\n  - put: 9\n", "the fault had no effect on"),
+        (
+            "  - disk: {node: n1, slow: 9}\n  - disk: {node: n1, repair: true}\n  - put: 9\n",
+            "the fault had no effect on",
+        ),
         ("  - disk: {node: all, fail: sync}\n", "the fault had no effect on"),
         ("  - disk: {node: n1, read_only: true}\n", "the fault had no effect on"),
         ("  - disk: {node: n1, misdirect: 512}\n", "the fault had no effect on"),
@@ -197,7 +200,7 @@ SLOW_DISK = "disk: {node: all, slow: 9}"
         ([f"link: {{from: all, to: all, delay: 3ms, loss: {loss}}}\n  - run: 2s" for loss in ("10%", "0%")], ""),
         ([f"link: {{from: all, to: all, delay: 3ms, reorder: {on}}}\n  - run: 1s" for on in ("false", "true")], ""),
         (["link: {from: follower:1, to: all, cut: true}", LOSS], ""),
-        ([SLOW_DISK, "put: 3", "disk: {node: all, mend: true}", SLOW_DISK], ""),
+        ([SLOW_DISK, "put: 3", "disk: {node: all, repair: true}", SLOW_DISK], ""),
         (["disk: {node: n1, stall: 50ms}", "put: 3", "run: 1s", "disk: {node: n1, stall: 50ms}", "put: 3"], ""),
     ],
 )
@@ -210,7 +213,7 @@ def test_fault_is_credited_only_for_its_own_changes(steps: list[str], vacuous_re
 
 def test_clock_jump_preserves_the_rate() -> None:
     observed: list[Event] = []
-    steps = "  - clock: {node: n1, rate: 1.5}\n  - clock: {node: n1, jump: 1s}\n  - run: 1s\n  - calm: true\n"
+    steps = "  - clock: {node: n1, rate: 1.5}\n  - clock: {node: n1, jump: 1s}\n  - run: 1s\n  - clear_faults: true\n"
     clock = "clock: {n1: {drift: 1%}}\n"
     report = run_simulated(parse(HEAD + steps + clock, "x.yaml"), 7, lambda _: None, [observed.append])
     assert report.verdict == PASS, report.reason

@@ -128,7 +128,7 @@ def test_disk_and_clock_faults() -> None:
             with pytest.raises(aiohttp.ClientError):
                 await session.put(f"{cluster.http_address(broken)}/v1/var/app", json={"Items": {"a": "b"}})
         await cluster.wait_for_leader(other_than=broken)
-        cluster.disk(broken, mend=True)
+        cluster.disk(broken, repair=True)
         cluster.restart(broken)
         cluster.disk(broken, slow=3)
         cluster.clock(broken, rate=2.0, jump_s=3600)

@@ -14,7 +14,7 @@ from contextlib import suppress
 
 import pytest
 
-from raftsim.testing import SimulationStalled, StandsStill, VirtualCluster, simulate
+from raftsim.testing import SimulationStalled, VirtualCluster, simulate
 
 pytestmark = pytest.mark.integration
 
@@ -215,7 +215,3 @@ def test_breakpoint_is_not_a_stall(place: str) -> None:
 
     run_in(place, work)
     assert "(Pdb) 'frozen'" in output.getvalue()
-
-
-def test_stands_still_is_an_alias() -> None:
-    assert StandsStill is SimulationStalled

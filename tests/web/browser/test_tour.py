@@ -177,8 +177,6 @@ async def test_exiting_and_finishing_the_tour(visit: Visit, address: str) -> Non
     await assert_accessible(page)
     await page.goto(address.replace("#", "?tour=elections#"))
     await expect(page.get_by_role("heading", name="Unknown lesson “elections”")).to_be_visible()
-    await page.goto(address.replace("#", "?tour=leader-isolated#"))  # a name of earlier releases
-    await expect(page.get_by_role("complementary", name="Conflict and repair")).to_be_visible()
 
 
 async def test_lecture_works_with_presenter_keys(visit: Visit, address: str) -> None:

@@ -20,7 +20,9 @@ const INSTANT_DISK_FAULTS = ["misdirected write", "power cut", "rot"]; // disk f
 export function withFault(faults, words, time) {
   const [verb, subject, fault] = words;
   const diskReplaced = verb === "wipe" || verb === "stale data" || verb === "attach disk";
-  if (diskReplaced || (verb === "disk" && fault === "mend")) return without(faults, ["disk", subject]);
+  // Traces from before 0.7.0 have `mend` instead of `repair`.
+  const diskRepaired = verb === "disk" && (fault === "repair" || fault === "mend");
+  if (diskReplaced || diskRepaired) return without(faults, ["disk", subject]);
   const isNormalSpeed = verb === "disk" && fault === "slow" && Number(words[3]) === 1;
   if (isNormalSpeed || (verb === "link" && words[3] === "None") || (verb === "slow apply" && Number(fault) === 0)) {
     return without(faults, words.slice(0, -1));

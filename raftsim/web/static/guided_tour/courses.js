@@ -10,7 +10,7 @@ import { readTrace } from "../run/read_trace.js";
 import { BadTrace } from "../trace/trace_format.js";
 import { DECISIONS } from "./decisions.js";
 import { LECTURES } from "./lectures.js";
-import { LESSONS, RENAMED } from "./lessons.js";
+import { LESSONS } from "./lessons.js";
 
 /** @typedef {import("./tour.js").Course} Course */
 
@@ -26,8 +26,7 @@ export function chosenCourse() {
   const params = new URLSearchParams(location.search);
   const all = params.has("lecture") ? LECTURES : params.has("decide") ? DECISIONS : LESSONS;
   const chosen = (params.get("lecture") ?? params.get("decide") ?? params.get("tour") ?? "").split(",").filter(Boolean);
-  const lessonsNamed = (/** @type {string} */ requested) =>
-    all.filter(({ name }) => name === requested || (all === LESSONS && name === RENAMED[requested]));
+  const lessonsNamed = (/** @type {string} */ requested) => all.filter(({ name }) => name === requested);
   const lessons = [...new Set(chosen.flatMap(lessonsNamed))];
   return {
     lessons: lessons.length ? lessons : all,

@@ -114,10 +114,3 @@ export const LESSONS = [
     },
   },
 ];
-
-/** Maps lesson names from earlier releases to current ones, so old links still work. @type {Record<string, string>} */
-export const RENAMED = {
-  "leader-crash": "three-servers",
-  "leader-isolated": "conflict",
-  "without-the-rule": "figure-8",
-};

@@ -13,7 +13,7 @@ import { LeaderWatch, RESOLUTION_S } from "./leader_watch.js";
 /** @typedef {{start_s: number, length_s: number, old_leader: string, next_leader: string | null}} Outage */
 
 const NOT_FAULTS = new Set("add ask change held note operator reads restart say transfer".split(" "));
-const REPAIR = /^(heal\b|disk \S+ (mend|slow 1(\.0)?)$|dns \S+ repair$|clock \S+ 1(\.0)? 0(\.0)?$)/;
+const REPAIR = /^(heal\b|disk \S+ (repair|mend|slow 1(\.0)?)$|dns \S+ repair$|clock \S+ 1(\.0)? 0(\.0)?$)/;
 const TURNED_OFF = /^(?!disk |dns |clock |hold ).* (0|0\.0|None)$/;
 
 export class Leadership {

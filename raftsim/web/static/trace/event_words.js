@@ -151,6 +151,7 @@ export const WORDS = {
     "misdirected write": "writes to the wrong location",
     "power cut": "loses power during a write",
     "rot": "has a flipped bit in {3}",
+    "repair": "is back to normal",
     "mend": "is back to normal"
   },
   "step": {

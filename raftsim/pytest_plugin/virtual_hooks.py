@@ -123,7 +123,7 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, o
     if not is_deferred(pyfuncitem.funcargs.get(_FIXTURE)):
         _warn_about_unused_marker(pyfuncitem)
         return (yield)
-    from raftsim.pytest_plugin import virtual_runs  # noqa: PLC0415 - see pytest_plugin
+    from raftsim.pytest_plugin import virtual_runs  # noqa: PLC0415 - see __init__.py
 
     test = inspect.unwrap(pyfuncitem.obj, stop=inspect.iscoroutinefunction)  # Undo pytest-asyncio's wrapper.
     if not inspect.iscoroutinefunction(test):
@@ -142,7 +142,7 @@ def _warn_about_unused_marker(item: pytest.Function) -> None:
     """Warn about a test that runs in real time despite its marker. Another plugin may have a marker of this name."""
     marks = [mark for mark in item.own_markers if mark.name == "virtual" and mark.kwargs]
     if any("seeds" in mark.kwargs or "raftsim_cluster" in item.fixturenames for mark in marks):
-        from raftsim.virtual.isolation import warn  # noqa: PLC0415 - see pytest_plugin
+        from raftsim.virtual.isolation import warn  # noqa: PLC0415 - see __init__.py
 
         warn(f"the virtual marker has no effect, so this test runs once in real time. Request the {_FIXTURE} fixture.")
 
@@ -154,7 +154,7 @@ def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, object, object
         return (yield)
     finally:
         if _is_virtual(item):
-            from raftsim.virtual import process_patches  # noqa: PLC0415 - see pytest_plugin
+            from raftsim.virtual import process_patches  # noqa: PLC0415 - see __init__.py
 
             process_patches.remove_leftover_stand_ins()
 

@@ -40,14 +40,14 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_fixture_setup(request: pytest.FixtureRequest) -> None:
     """Protect the default port from a test's first fixture on. Those of a wider scope also serve other tests."""
     if request.scope == "function" and "raftsim_cluster" in request.fixturenames:
-        from raftsim.pytest_plugin.default_port import guard_default_port  # noqa: PLC0415 - see pytest_plugin
+        from raftsim.pytest_plugin.default_port import guard_default_port  # noqa: PLC0415 - see __init__.py
 
         guard_default_port(request.node)
 
 
 def pytest_runtest_call(item: pytest.Item) -> None:
     if _ignores_marker(item):
-        from raftsim.base.errors import VacuousTestWarning  # noqa: PLC0415 - see pytest_plugin
+        from raftsim.base.errors import VacuousTestWarning  # noqa: PLC0415 - see __init__.py
 
         message = "the raftsim marker has no effect, because it only configures the raftsim_cluster fixture"
         if "virtual_cluster" in getattr(item, "fixturenames", ()):
@@ -78,7 +78,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
 
 @pytest.fixture(scope="session")
 def _raftsim_pool(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pool]:
-    from raftsim.testing.cluster_reuse import Pool  # noqa: PLC0415 - see pytest_plugin
+    from raftsim.testing.cluster_reuse import Pool  # noqa: PLC0415 - see __init__.py
 
     pool = Pool(tmp_path_factory.mktemp("raftsim"))
     yield pool
@@ -99,7 +99,7 @@ def raftsim_cluster(
     server is listening on the default port, NOMAD_ADDR is set to the fixture's leader instead. NO_PROXY is set so that
     requests to the servers bypass any proxy configured in the environment.
     """
-    from raftsim.pytest_plugin.live_clusters import cluster_for_test  # noqa: PLC0415 - see pytest_plugin
+    from raftsim.pytest_plugin.live_clusters import cluster_for_test  # noqa: PLC0415 - see __init__.py
 
     with cluster_for_test(request, _raftsim_pool, tmp_path_factory.getbasetemp()) as (cluster, report):
         request.node.stash[_REPORT] = report
