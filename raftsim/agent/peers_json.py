@@ -26,7 +26,6 @@ from raftsim.base.input.nesting import load_json
 from raftsim.base.input.registry import reader
 from raftsim.base.input.size import within_size
 from raftsim.base.quoting import quoted
-from raftsim.base.text_files import decode_text
 from raftsim.network.addresses import endpoint
 from raftsim.raft.config import Server
 from raftsim.server.storage.errors import StorageError
@@ -198,12 +197,12 @@ def read_peers(path: Path, files: FileSystem) -> list[Peer] | None:
 
 def _parse(content: bytes) -> Any:
     try:
-        return load_json(decode_text(content))
+        return load_json(content)
     except json.JSONDecodeError as error:
         raise ValueError(f"line {error.lineno}, column {error.colno}: invalid JSON: {error.msg}") from None
     except UnicodeDecodeError as error:
         line = content.count(b"\n", 0, error.start) + 1
-        raise ValueError(f"line {line}: invalid UTF-8") from None
+        raise ValueError(f"line {line}: invalid encoding: save the file as UTF-8") from None
 
 
 def _peers(document: Any) -> list[Peer]:

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import re
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from typing import Final
 
-UTF16: Final = (BOM_UTF16_LE, BOM_UTF16_BE)  # written by Windows tools, including PowerShell's `>`
 # These are meant for use inside a regular expression's character class.
 QUOTES: Final = "\u2018-\u201f\u00ab\u00bb"
 SPACES: Final = "\u00a0\u2000-\u200b\u202f\u3000\ufeff"
@@ -14,11 +12,9 @@ _LOOKALIKE: Final = re.compile(f"[{QUOTES}]|(?P<space>[{SPACES}])")
 
 
 def decode_text(data: bytes) -> str:
-    """Decode UTF-8 or UTF-16 data, stripping any byte order mark. Raises UnicodeDecodeError."""
-    if data.startswith(UTF16):
-        return data.decode("utf-16")
-    if 0 in data[:2]:  # every format that raftsim reads starts with an ASCII character
-        return data.decode("utf-16-le" if data[0] else "utf-16-be")
+    """Decode UTF-8 data, stripping any byte order mark. Raises UnicodeDecodeError."""
+    if 0 in data[:2]:  # ASCII text in a wider encoding is valid UTF-8, and a parser's error wouldn't name the cause.
+        raise UnicodeDecodeError("utf-8", data, 0, 1, "unexpected zero byte")
     return data.decode("utf-8-sig")
 
 

@@ -69,7 +69,7 @@ def _text(name: str, data: bytes) -> str:
     try:
         text = decode_text(data)
     except UnicodeDecodeError as error:
-        raise BadHistory(data.count(b"\n", 0, error.start) + 1, "the file isn't UTF-8 or UTF-16 text") from None
+        raise BadHistory(data.count(b"\n", 0, error.start) + 1, "invalid encoding: save the file as UTF-8") from None
     if not text or text.isspace():
         raise Failure(f"{name}: the file is empty", code=BAD_INPUT)
     return normalize_newlines(text)

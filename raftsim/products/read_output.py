@@ -80,11 +80,11 @@ def read_document(document: Any) -> Observed:
 
 
 def decode(data: bytes) -> str:
-    """Decode a file's contents, including UTF-16 written by PowerShell. Raises Unreadable."""
+    """Decode a file's contents. Raises Unreadable."""
     try:
         return decode_text(data)
     except UnicodeDecodeError:
-        raise Unreadable("isn't UTF-8 text") from None
+        raise Unreadable("isn't UTF-8 text, so save it as UTF-8") from None
 
 
 def _without_error_wrapper(line: Line) -> Line:

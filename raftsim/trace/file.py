@@ -15,21 +15,20 @@ from __future__ import annotations
 import gzip
 import json
 import zlib
-from codecs import getincrementaldecoder
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass, field
-from io import BufferedReader, BufferedWriter, RawIOBase
+from io import BufferedWriter, RawIOBase
 from operator import itemgetter
 from sys import float_info
 from types import MappingProxyType
-from typing import IO, TYPE_CHECKING, Any, Final, NoReturn, cast
+from typing import IO, Any, Final, NoReturn, cast
 
 from raftsim.base.input import LimitExceeded
 from raftsim.base.input.nesting import check_json
 from raftsim.base.input.size import SizeBudget
 from raftsim.base.quoting import quoted
-from raftsim.base.text_files import UTF16
+from raftsim.base.text_files import decode_text
 from raftsim.trace.causes import Causes
 from raftsim.trace.digest import Digest
 from raftsim.trace.event_json import as_json, compact
@@ -37,9 +36,6 @@ from raftsim.trace.event_schema import FIELDS, fits
 from raftsim.trace.events import RUNTIME_EVENTS, SERVER_EVENTS, Event
 from raftsim.trace.record import Record
 from raftsim.trace.trace_parts import PartsWriter
-
-if TYPE_CHECKING:
-    from _typeshed import WriteableBuffer
 
 SCHEMA: Final = "raftsim.trace/2"
 MAX_LINE_BYTES: Final = 64 << 20
@@ -191,36 +187,13 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
 
 @contextmanager
 def open_decompressed(path: str | int) -> Iterator[IO[bytes]]:
-    """Open a file for reading, decompressing it if necessary. UTF-16 is converted to UTF-8. Raises OSError."""
+    """Open a file for reading, decompressing it if necessary. Raises OSError."""
     with open(path, "rb", closefd=isinstance(path, str)) as file:
-        start = file.peek(len(GZIP))
-        if start.startswith(GZIP):
+        if file.peek(len(GZIP)).startswith(GZIP):
             with gzip.GzipFile(fileobj=file) as content:
                 yield cast("IO[bytes]", content)
-        elif start.startswith(UTF16):
-            yield BufferedReader(_AsUtf8(file))
         else:
             yield file
-
-
-class _AsUtf8(RawIOBase):
-    """A stream that converts a UTF-16 file to UTF-8."""
-
-    def __init__(self, file: IO[bytes]) -> None:
-        self._file = file
-        self._decoder = getincrementaldecoder("utf-16")("replace")
-        self._unread = b""
-
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: WriteableBuffer) -> int:
-        target = memoryview(buffer)
-        while not self._unread and (data := self._file.read(len(target))):
-            self._unread = self._decoder.decode(data).encode()
-        piece, self._unread = self._unread[: len(target)], self._unread[len(target) :]
-        target[: len(piece)] = piece
-        return len(piece)
 
 
 class TraceReader(AbstractContextManager["TraceReader"]):
@@ -316,7 +289,9 @@ class TraceReader(AbstractContextManager["TraceReader"]):
             document = _loads(text)
         except LimitExceeded as error:
             self._fail(f"invalid JSON: {error}")
-        except ValueError, RecursionError:
+        except ValueError as error:
+            if isinstance(error, UnicodeDecodeError) and self._line == 1:
+                self._fail("not a trace, or in another encoding: save the file as UTF-8")
             if text.endswith(b"\n"):
                 self._fail("invalid JSON")
             self._fail("unexpected end of file: the trace is incomplete" if self._line > 1 else "not a trace")
@@ -347,8 +322,8 @@ def _loads(line: bytes) -> Any:
         text = line.decode()
         document, end = _decode(text)
     except ValueError:
-        return json.loads(line)
-    return document if text[end:] in ("\n", "\r\n") else json.loads(line)
+        return json.loads(decode_text(line))
+    return document if text[end:] in ("\n", "\r\n") else json.loads(text)
 
 
 def _implied_limits(header: dict[str, Any]) -> dict[str, Any]:

@@ -194,15 +194,20 @@ def test_parse_errors_include_the_line(
     assert caught.value.line == line
 
 
-@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "utf-8-sig"])
-def test_files_saved_on_windows(tmp_path: Path, encoding: str) -> None:
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "utf-32"])
+def test_other_encodings_are_rejected(tmp_path: Path, encoding: str) -> None:
+    with pytest.raises(Unreadable, match="save the file as UTF-8"):
+        read(tmp_path, "hcl", "a = 1".encode(encoding))
+
+
+def test_files_saved_on_windows(tmp_path: Path) -> None:
     for extension, text in (
         ("hcl", 'a = "é"\r\n'),
         ("json", '{"a": "é"}'),
         ("yaml", "a: é\r\n"),
         ("toml", 'a = "é"\r\n'),
     ):
-        assert read(tmp_path, extension, text.encode(encoding)).values == {"a": "é"}
+        assert read(tmp_path, extension, text.encode("utf-8-sig")).values == {"a": "é"}
 
 
 @pytest.mark.parametrize("extension", ["hcl", "toml", "yaml"])

@@ -50,9 +50,14 @@ def test_format_is_detected_from_the_content(text: str, product: str, leader_nam
 def test_prompts_line_endings_and_encodings_are_accepted(text: str, product: str, leader_name: str) -> None:
     pasted = f"ann@ops-1:~$ tool operator raft list-peers\n{text}ann@ops-1:~$ \n"
     windows = pasted.replace("\n", "  \r\n")
-    for data in (text.encode("utf-8-sig"), windows.encode(), windows.encode("utf-16")):
+    for data in (text.encode("utf-8-sig"), windows.encode()):
         assert read(decode(data)) == read(text)
     assert (read(pasted).product, leader(read(pasted))) == (product, leader_name)
+
+
+def test_other_encodings_are_rejected() -> None:
+    with pytest.raises(Unreadable, match="save it as UTF-8"):
+        decode(samples.NOMAD_TABLE.encode("utf-16"))
 
 
 def test_multiple_outputs_are_merged() -> None:

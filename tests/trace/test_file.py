@@ -111,7 +111,7 @@ def test_errors_include_the_line_number(change: dict[str, object], line: int, me
         (b"", "1: error: not a trace"),
         (b"{", "1: error: not a trace"),
         (b"hello\n", "1: error: invalid JSON"),
-        (b"\xff\xff\n", "1: error: invalid JSON"),
+        (b"\xff\xff\n", "1: error: not a trace, or in another encoding: save the file as UTF-8"),
         (b"[1]\n", "1: error: not a JSON object"),
         (b"{}\n", "1: error: not a valid trace header"),
         (b"[" * 100_000 + b"\n", "1: error: invalid JSON: nested more than 200 levels deep"),
@@ -161,7 +161,6 @@ def test_truncation_is_detected_at_any_offset(pack: Callable[[bytes], bytes], tm
         ("packed", gzip.compress),
         ("with-crlf", lambda text: text.replace(b"\n", b"\r\n")),
         ("with-a-byte-order-mark", lambda text: b"\xef\xbb\xbf" + text),
-        ("in-utf-16", lambda text: text.decode().encode("utf-16")),
         ("with-trailing-blank-lines", lambda text: text + b"\n \n"),
     ],
 )
@@ -170,6 +169,15 @@ def test_format_is_detected_from_the_content(name: str, saved: Callable[[bytes],
     write(path, FIRST, PAUSE, END)
     path.write_bytes(saved(path.read_bytes()))
     assert count(path) == 1
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
+def test_other_encodings_are_rejected(encoding: str, tmp_path: Path) -> None:
+    path = tmp_path / "trace"
+    write(path, FIRST, PAUSE, END)
+    path.write_bytes(path.read_text().encode(encoding))
+    with pytest.raises(BadTrace, match=r"trace:1: error: .* save the file as UTF-8"):
+        count(path)
 
 
 def count(path: Path) -> int:

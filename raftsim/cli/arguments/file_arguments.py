@@ -26,7 +26,7 @@ def read_text(path: str, max_bytes: int) -> str:
     try:
         return decode_text(data)
     except UnicodeDecodeError as error:
-        raise Failure(f"Error reading file: {path}: not UTF-8 text") from error
+        raise Failure(f"Error reading file: {path}: not UTF-8 text. Save it as UTF-8") from error
 
 
 def bad_traces() -> AbstractContextManager[None]:

@@ -93,8 +93,8 @@ def text_of(file: str) -> str:
 
 
 def _encoding_problem(error: UnicodeDecodeError) -> Problem:
-    valid_text = error.object[: error.start].decode(error.encoding).removeprefix("\N{BYTE ORDER MARK}")
-    return Problem.after(valid_text, f"invalid {error.encoding.upper()}: {error.reason}. Save the file as UTF-8")
+    valid_text = error.object[: error.start].decode()
+    return Problem.after(valid_text, f"invalid UTF-8: {error.reason}. Save the file as UTF-8")
 
 
 @reader(

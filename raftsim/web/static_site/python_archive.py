@@ -20,7 +20,7 @@ _REQUIRED: Final = "raftsim.cli.page.worker_entry"  # the worker can't start wit
 _ENTRIES: Final = (
     _REQUIRED,
     *(f"raftsim.cli.commands.{command}" for command in (*COMMANDS, JUDGE)),
-    *(f"encodings.{codec}" for codec in ("utf_8_sig", "utf_16", "utf_16_le", "utf_16_be")),  # see `decode_text`
+    "encodings.utf_8_sig",  # see `decode_text`
 )
 _EXCLUDED: Final = (  # These modules start processes or produce output that the web UI never requests.
     "ctypes",

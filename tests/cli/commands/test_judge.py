@@ -43,7 +43,7 @@ def test_judge_reads_the_histories_that_export_writes(
     assert main(["judge", str(history)]) == 0
     assert capsys.readouterr().out == verdict
     text = history.read_text()
-    history.write_text(text, encoding="utf-16")  # as PowerShell redirects it
+    history.write_text(text, encoding="utf-8-sig")
     assert main(["judge", str(history)]) == 0
     assert capsys.readouterr().out == verdict
     history.write_bytes(gzip.compress(text.replace('"1-0"', '"lost"', 1 if form == "porcupine" else 2).encode()))
@@ -70,7 +70,7 @@ def test_judge_rejects_a_file_that_is_not_a_history(
 READ_OF_ZERO = "{:process 0 :type :invoke :f :read :shard 1}\r\n{:process 0 :type :ok :f :read :value 0}\r\n"
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 @pytest.mark.parametrize("pack", [bytes, gzip.compress])
 def test_encodings_and_options(encoding, pack, tmp_path, capsys):
     file = tmp_path / "history"
@@ -88,9 +88,10 @@ def test_encodings_and_options(encoding, pack, tmp_path, capsys):
     [
         (gzip.compress(b"[]" * 99)[:10] + b"\xff" * 20, "the compressed data is corrupt"),
         (gzip.compress(b"[]" * 99)[:-9], "the compressed data is incomplete"),
-        (b"\x89PNG\r\n", ":1: error: the file isn't UTF-8 or UTF-16 text"),
+        (b"\x89PNG\r\n", ":1: error: invalid encoding: save the file as UTF-8"),
+        (READ_OF_ZERO.encode("utf-16"), ":1: error: invalid encoding: save the file as UTF-8"),
     ],
-    ids=["corrupt", "truncated", "binary"],
+    ids=["corrupt", "truncated", "binary", "UTF-16"],
 )
 def test_unreadable_data(data, message, tmp_path, capsys):
     (tmp_path / "history").write_bytes(data)

@@ -103,7 +103,7 @@ def test_unreadable_file_is_reported_with_the_cause(tmp_path: Path, capsys: Capt
     image, gone = tmp_path / "image.png", tmp_path / "gone"
     image.write_bytes(b"\x89PNG\xff")
     for file, message in (
-        (image, f"{image} isn't UTF-8 text"),
+        (image, f"{image} isn't UTF-8 text, so save it as UTF-8"),
         (gone, f"can't read {gone}: No such file or directory"),
     ):
         assert main(["twin", str(file)]) == 2

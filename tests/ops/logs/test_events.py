@@ -54,9 +54,7 @@ def test_reversed_logs_give_the_same_diagnosis(name, tmp_path):
     ]
 
 
-@pytest.mark.parametrize(
-    "saved", [gzip.compress, lambda data: data.decode().encode("utf-16"), lambda data: b"\xef\xbb\xbf" + data]
-)
+@pytest.mark.parametrize("saved", [gzip.compress, lambda data: b"\xef\xbb\xbf" + data])
 def test_file_encoding_does_not_affect_diagnosis(saved, tmp_path):
     original = RECORDED / "nomad-leader-killed.log"
     (tmp_path / "saved").write_bytes(saved(original.read_bytes().replace(b"\n", b"\r\n").rstrip()))

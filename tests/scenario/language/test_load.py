@@ -274,15 +274,14 @@ def test_unreadable_files(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("start", ["", "\N{BYTE ORDER MARK}"])
-@pytest.mark.parametrize("encoding", ["UTF-8", "UTF-16-LE", "UTF-16-BE"])
 @pytest.mark.parametrize(("valid_text", "position"), [("about: é", "1:9"), ("name: x\r\n\rabout: é", "3:9")])
 def test_invalid_encoding_is_reported_with_its_position(
-    start: str, encoding: str, valid_text: str, position: str, tmp_path: Path
+    start: str, valid_text: str, position: str, tmp_path: Path
 ) -> None:
     file = tmp_path / "a.yaml"
-    file.write_bytes(f"{start}{valid_text}\udc00\n".encode(encoding, "surrogatepass"))
+    file.write_bytes(f"{start}{valid_text}\udc00\n".encode(errors="surrogatepass"))
 
-    with pytest.raises(BadScenario, match=f"a.yaml:{position}: error: invalid {encoding}: "):
+    with pytest.raises(BadScenario, match=f"a.yaml:{position}: error: invalid UTF-8: "):
         load(str(file))
 
 
@@ -302,10 +301,18 @@ def test_lookalike_characters_are_reported_with_their_position() -> None:
     assert parse(text, "a.yaml").about == "\u201cx\u201d: y"
 
 
-def test_utf_16_scenario_is_loaded(tmp_path: Path) -> None:
+def test_scenario_saved_on_windows_is_loaded(tmp_path: Path) -> None:
     file = tmp_path / "a.yaml"
-    file.write_bytes("name: a\r\nabout: é\r\nsteps: [{run: 1s}]\r\n".encode("utf-16"))
+    file.write_bytes("name: a\r\nabout: é\r\nsteps: [{run: 1s}]\r\n".encode("utf-8-sig"))
     assert load(str(file)).text == "name: a\nabout: é\nsteps: [{run: 1s}]\n"
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
+def test_other_encodings_are_rejected(encoding: str, tmp_path: Path) -> None:
+    file = tmp_path / "a.yaml"
+    file.write_text("name: a\nsteps: [{run: 1s}]\n", encoding)
+    with pytest.raises(BadScenario, match=r"a.yaml:1:1: error: .* Save the file as UTF-8"):
+        load(str(file))
 
 
 def test_values_and_defaults() -> None:

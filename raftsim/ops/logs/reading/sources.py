@@ -12,7 +12,7 @@ import os
 import tarfile
 import zipfile
 import zlib
-from codecs import BOM_UTF8, getincrementaldecoder
+from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
@@ -24,13 +24,12 @@ from typing import IO, TYPE_CHECKING, Final, NamedTuple
 from raftsim.base.input import LimitExceeded
 from raftsim.base.input.expansion import ExpansionBudget
 from raftsim.base.input.size import SizeBudget
-from raftsim.base.text_files import UTF16
 
 if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
 
 STDIN: Final = "-"
-BINARY: Final = "it's binary, not a raftsim trace or a log"
+BINARY: Final = "it's binary, not a raftsim trace or a log. If it's text, save it as UTF-8"
 MAX_FILES: Final = 10_000  # in one directory tree or archive
 MAX_NESTING: Final = 6  # Both compression and archiving count, so a .tar.gz file has two levels.
 MAX_ZIP_BYTES: Final = 2 << 30  # limits the temporary copy of a zip file that's piped or decompressed
@@ -48,6 +47,7 @@ _UNSUPPORTED: Final = {
     b"7z\xbc\xaf": "7z isn't supported, so extract the archive first",
     b"Rar!": "RAR isn't supported, so extract the archive first",
     b"LPKSHHRH": "it's a binary journal, so export it with 'journalctl --file' first",
+    **dict.fromkeys((BOM_UTF16_LE, BOM_UTF16_BE), "UTF-16 isn't supported, so save the file as UTF-8"),
 }
 _READ_ERRORS: Final = (
     *(OSError, EOFError, ValueError, OverflowError, RuntimeError),
@@ -135,9 +135,6 @@ class _Walk:
             self._zip(name, stream, depth)
         elif head[257:262] == b"ustar":
             self._tar(name, stream, depth)
-        elif encoding := _utf16_encoding(head):
-            converted = BufferedReader(_Stream(b"", _as_utf8(stream, encoding)))
-            self._read(Source(name, converted, is_discovered, self._budget))
         elif reason := next((reason for magic, reason in _UNSUPPORTED.items() if head.startswith(magic)), ""):
             raise ValueError(reason)
         elif not _is_binary(head):
@@ -219,27 +216,12 @@ def _read_head(read: Callable[[int], bytes]) -> bytes:
     return head
 
 
-def _utf16_encoding(head: bytes) -> str:
-    """Return the variant of UTF-16 that `head` is in, or "" if it isn't UTF-16."""
-    if head.startswith(UTF16):
-        return "utf-16"
-    even, odd = head[0:64:2], head[1:64:2]
-    if odd and 0 not in even and not any(odd):
-        return "utf-16-le"
-    return "utf-16-be" if odd and 0 not in odd and not any(even) else ""
-
-
 def _is_binary(head: bytes) -> bool:
     # Log rotation and power loss can leave a run of zeros in a text file.
     content = head.strip(b"\0")
     control_bytes = len(content) - len(content.translate(None, _CONTROL_BYTES))
     zero_runs = sum(1 for piece in content.split(b"\0")[1:] if piece)
     return control_bytes + zero_runs > 2 + len(content) // 50
-
-
-def _as_utf8(stream: IO[bytes], encoding: str) -> Callable[[int], bytes]:
-    decoder = getincrementaldecoder(encoding)("replace")
-    return lambda size: decoder.decode(stream.read(max(size, _HEAD_BYTES))).encode()
 
 
 class _Stream(RawIOBase):

@@ -55,15 +55,28 @@ def read(directory, data):
     [
         lzma.compress,
         bz2.compress,
-        lambda data: gzip.compress(data.decode().encode("utf-16")),
-        lambda data: data.decode().encode("utf-16-le"),
-        lambda data: data.decode().encode("utf-16-be"),
+        lambda data: gzip.compress(data.decode().encode("utf-8-sig")),
         lambda data: data.replace(b"\n", b"\r"),
         lambda data: bytes(5000) + data,
     ],
 )
 def test_compression_and_encodings(save, tmp_path):
     assert [event.text for event in read(tmp_path, save(LOG * 2)).events] == [at(0, STEPS_DOWN)] * 2
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
+def test_other_encodings_are_rejected(encoding, tmp_path):
+    with pytest.raises(Unreadable, match=r"saved: .* as UTF-8"):
+        read(tmp_path, LOG.decode().encode(encoding))
+
+
+def test_utf_16_log_in_an_archive_is_reported(tmp_path):
+    logs = read(tmp_path, zipped({"n1.txt": LOG.decode().encode("utf-16"), "n2.log": LOG}))
+    assert logs.notes[0].endswith("n1.txt: UTF-16 isn't supported, so save the file as UTF-8.")
+
+
+def test_invalid_byte_does_not_stop_the_analysis(tmp_path):
+    assert len(read(tmp_path, LOG + LOG.replace(b"\n", b" caf\xe9\n") + LOG).events) == 3
 
 
 @pytest.mark.parametrize("pack", [zipped, tarred])
