@@ -17,8 +17,6 @@ from io import FileIO
 from pkgutil import resolve_name
 from typing import Any, Final, NamedTuple
 
-from raftsim.base import system
-
 _RUN_WORKER: Final = "raftsim.base.child_interpreter:_run_worker"  # A mutant's copy has another `__name__`.
 _PROGRAM: Final = (
     "import json, sys; function, arguments, sys.path[:] = json.loads(sys.argv.pop()); "
@@ -42,7 +40,7 @@ def python_command(function: str, *arguments: object) -> list[str]:
     if not sys.executable or getattr(sys, "frozen", False):  # A frozen program would start a copy of itself.
         raise OSError(errno.ENOEXEC, "sys.executable isn't a Python interpreter")
     path = [entry for entry in sys.path if isinstance(entry, str)]  # Imports ignore the others too.
-    return [sys.executable, *system.PYTHON[1:], "-P", "-c", _PROGRAM, json.dumps([function, arguments, path])]
+    return [sys.executable, "-P", "-c", _PROGRAM, json.dumps([function, arguments, path])]
 
 
 @contextmanager

@@ -10,7 +10,6 @@ in `system.SIGKILL`. On Windows, accessing one of these names raises an OSError 
 from __future__ import annotations
 
 import errno
-import locale
 import os
 import sys
 import time
@@ -21,13 +20,8 @@ from typing import Any, Final, NamedTuple, NoReturn
 
 IS_LINUX: Final = sys.platform == "linux"
 IS_WINDOWS: Final = sys.platform == "win32"
-# Python uses UTF-8 by default, even if the locale has an encoding such as Latin-1.
-HAS_LEGACY_LOCALE: Final = IS_LINUX and locale.getencoding() not in ("UTF-8", "ANSI_X3.4-1968", "ASCII")
-# The command for a child interpreter, which must encode filenames as this process does (cli/text_encoding.py).
-_UTF8_FLAG: Final = ("-X", f"utf8={sys.flags.utf8_mode}") if HAS_LEGACY_LOCALE or "utf8" in sys._xoptions else ()
-PYTHON: Final = (sys.executable, *_UTF8_FLAG)
 # -P avoids importing a queue.py or random.py from the working directory.
-RUN_MODULE: Final = (*PYTHON, "-P", "-m")
+RUN_MODULE: Final = (sys.executable, "-P", "-m")
 NEEDS_UNIX: Final = "this feature requires Linux or macOS; on Windows, run raftsim in WSL 2"
 NO_SERVERS: Final = "live servers require Linux or macOS; on Windows, run raftsim in WSL 2"
 

@@ -20,7 +20,7 @@ from collections.abc import Sequence
 from raftsim.base.terminal_escaping import escaping_output
 from raftsim.cli.arguments.shell_completion import candidates, line_before_cursor
 from raftsim.cli.command_tree import raftsim, run_command
-from raftsim.cli.text_encoding import configure_stdout, restart_if_undecodable
+from raftsim.cli.text_encoding import configure_stdout
 from raftsim.local_cluster.state_dir import state_dir
 
 _VERSION_FLAGS = ("-v", "-version", "--version")
@@ -32,8 +32,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     `argv` defaults to the process's own arguments.
     """
     args = list(sys.argv[1:] if argv is None else argv)
-    if argv is None:
-        restart_if_undecodable(args)
     configure_stdout()
     with escaping_output():
         return _exit_code(args, owns_process=argv is None)

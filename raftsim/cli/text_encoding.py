@@ -1,34 +1,16 @@
-"""Keep arguments and output intact when the locale's encoding isn't UTF-8."""
+"""Keep output intact when Python's encoding for stdout isn't UTF-8."""
 
 from __future__ import annotations
 
 import codecs
 import io
 import json
-import os
 import sys
-from collections.abc import Sequence
 from contextlib import suppress
 
-from raftsim.base.system import HAS_LEGACY_LOCALE, exec_program
 from raftsim.base.terminal_escaping import escape_controls
 
 _ESCAPE = "raftsim.escape"
-
-
-def restart_if_undecodable(args: Sequence[str]) -> None:
-    """Restart the command if Python's UTF-8 mode is wrong for the locale.
-
-    An argument may be text or a filename, and only the mode makes one decoding work for both. It's set with a flag,
-    because an environment variable would also affect the user's programs, such as a `var lock` job.
-    """
-    if sys.getfilesystemencoding() == "ascii" and not all(arg.isascii() for arg in args):
-        mode = "utf8"
-    elif HAS_LEGACY_LOCALE and "utf8" not in sys._xoptions and not os.environ.get("PYTHONUTF8"):
-        mode = "utf8=0"
-    else:
-        return
-    exec_program([sys.executable, "-X", mode, "-P", "-m", "raftsim", *args], os.environ)
 
 
 def configure_stdout() -> None:

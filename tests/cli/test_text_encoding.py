@@ -6,12 +6,10 @@ import json
 import os
 import pty
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-from tests.cli.commands.test_var_lock import ACQUIRE, HELD, RELEASE, RENEW
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment
 
@@ -52,17 +50,24 @@ def test_json_on_an_ascii_terminal_keeps_its_values(stub: Stub) -> None:
 
 def test_arguments_are_utf_8_in_an_ascii_locale(stub: Stub) -> None:
     stub.on("PUT", "/v1/var/a", VARIABLE)
-    raftsim("var", "put", "-force", "a", f"word={WORD}", NOMAD_ADDR=stub.address, **ASCII)
+    raftsim("var", "put", "-force", "a", f"word={WORD}", NOMAD_ADDR=stub.address, LC_ALL="C")
     assert json.loads(stub.requests[-1].body)["Items"] == {"word": WORD}
 
 
+def test_value_in_another_encoding_is_not_sent(stub: Stub) -> None:
+    command = [*COMMAND, "var", "put", "-force", "a", "word=café".encode("latin-1")]
+    done = subprocess.run(command, env=environment(NOMAD_ADDR=stub.address), capture_output=True, check=False)
+    assert (done.returncode, b"utf-8" in done.stderr) == (1, True)
+    assert not [request for request in stub.requests if request.body]
+
+
 @pytest.mark.linux
-def test_arguments_and_terminal_output_follow_a_latin_1_locale(stub: Stub, tmp_path: Path) -> None:
+def test_arguments_and_terminal_output_follow_a_latin_1_locale_without_utf_8_mode(stub: Stub, tmp_path: Path) -> None:
     if not Path("/usr/share/i18n/charmaps").is_dir():
         pytest.skip("the locales package isn't installed")
     subprocess.run(["localedef", "-i", "C", "-f", "ISO-8859-1", tmp_path / "latin"], check=True)
     stub.on("PUT", "/v1/var/a", {**VARIABLE, "Items": {"word": "café"}})
-    variables = environment(NOMAD_ADDR=stub.address, LOCPATH=str(tmp_path), LC_ALL="latin", PYTHONUTF8="")
+    variables = environment(NOMAD_ADDR=stub.address, LOCPATH=str(tmp_path), LC_ALL="latin", PYTHONUTF8="0")
     command = [*COMMAND, "var", "put", "-force", "-out=json", "a", "word=café".encode("latin-1")]
     ours, theirs = pty.openpty()
     with open(ours, "rb") as screen, open(theirs, "wb"):
@@ -71,23 +76,6 @@ def test_arguments_and_terminal_output_follow_a_latin_1_locale(stub: Stub, tmp_p
         shown = b"".join(iter(screen.readline, b"end\r\n"))
     assert json.loads(stub.requests[-1].body)["Items"] == {"word": "café"}
     assert json.loads(shown.decode("latin-1"))["Items"] == {"word": "café"}
-
-
-def test_locked_job_gets_its_arguments_and_the_original_environment(stub: Stub) -> None:
-    for target in (ACQUIRE, RENEW, RELEASE):
-        stub.on("PUT", target, HELD)
-    job = f"echo {WORD} $PYTHONUTF8"
-    shown = raftsim("var", "lock", "jobs/worker", job, NOMAD_ADDR=stub.address, SHELL="/bin/sh", **ASCII)
-    assert shown.decode() == f"{WORD} 0\n"
-
-
-def test_child_interpreters_inherit_utf_8_mode() -> None:
-    script = (
-        "import subprocess; from raftsim.base.system import PYTHON; "
-        "subprocess.run([*PYTHON, '-c', 'import sys; print(sys.getfilesystemencoding())'])"
-    )
-    command = [sys.executable, "-X", "utf8", "-c", script]
-    assert subprocess.check_output(command, env=environment(**ASCII), timeout=TIMEOUT_S) == b"utf-8\n"
 
 
 @each_encoding

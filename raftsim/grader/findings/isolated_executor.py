@@ -39,7 +39,7 @@ def _run_in_process(job: bytes, directory: str, hash_seed: str) -> Any:
         file = Path(temporary, "job")  # not a pipe, because the implementation can print anything
         file.write_bytes(job)
         process = subprocess.run(
-            [*system.PYTHON, "-P", "-m", __name__, str(file)],
+            [*system.RUN_MODULE, __name__, str(file)],
             cwd=directory if os.path.isdir(directory) else None,
             env={**os.environ, "PYTHONHASHSEED": hash_seed},
             stdin=subprocess.DEVNULL,
