@@ -27,7 +27,7 @@ pytestmark = pytest.mark.downloads
 
 PYTHONS = re.findall(r"Python :: (3\.\d+)", "\n".join(PROJECT["project"]["classifiers"]))
 OLDEST_GLIBC_MINOR = 28
-DARWIN_RELEASES = {15: "24.6.0", 26: "25.2.0"}
+DARWIN_RELEASES = {13: "22.6.0", 14: "23.6.0", 15: "24.6.0", 26: "25.2.0"}
 
 
 @dataclass(frozen=True)

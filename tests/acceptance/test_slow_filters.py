@@ -16,12 +16,9 @@ PATIENCE_S = 3  # several election timeouts, after which the client abandons its
 TARGETS = [("vars", "Path"), ("acl/tokens", "Name"), ("acl/tokens", "Policies")]
 # The worst patterns for each stage, from a search that maximizes a full filter's CPU time and from reading the code.
 PATTERNS = {
-    "compiling in re": "(?i)" + "[ -\uffff]" * 40,
-    "compiling in RE2": r"\pL%" + ".{0,999}" * 7,
-    "matching in RE2": "[ -\uffff]?.{0,999}.{0,999}%",
+    "compiling": r"\pL%" + ".{0,999}" * 7,
+    "matching": "[ -\uffff]?.{0,999}.{0,999}%",
     "repetitions": "a*a*a*%",
-    "polynomial backtracking": r"(.*)\w*\w*\1.%\B.\1%",
-    "exponential backtracking": "(?x)(.*) +%",
 }
 
 

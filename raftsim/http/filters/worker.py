@@ -17,13 +17,9 @@ from typing import BinaryIO, Final
 
 from raftsim.http.filters.expressions import Fields, Predicate, Record, parse_filter
 
-if sys.platform != "win32":
-    import resource
-
 MAX_CPU_S: Final = 60.0  # for one record
 # For a batch without records. Even a client that may not list anything can cause one.
 MAX_VALIDATION_CPU_S: Final = 0.25
-MAX_MEMORY_BYTES: Final = 1 << 30
 _TURN_S: Final = 0.05  # After this much CPU time, the remaining records wait behind other requests.
 _CHECK_INTERVAL_S: Final = 0.1
 _NICENESS: Final = 5
@@ -35,10 +31,8 @@ def main(requests: BinaryIO, responses: BinaryIO, server_pid: int, max_cpu_s: fl
     if sys.platform != "win32":
         _close_inherited_files()
         os.nice(_NICENESS)
-        with suppress(ValueError, OSError):  # The limit may already be lower.
-            resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
         signal.signal(signal.SIGVTALRM, signal.SIG_DFL)
-        signal.signal(signal.SIGPROF, worker.check_limits)  # `re` runs signal handlers during a search.
+        signal.signal(signal.SIGPROF, worker.exit_if_orphaned)  # One record can need many searches.
         signal.setitimer(signal.ITIMER_PROF, _CHECK_INTERVAL_S, _CHECK_INTERVAL_S)
     for line in requests:
         expression, fields, records = json.loads(line)
@@ -70,31 +64,21 @@ class _Worker:
     def __init__(self, server_pid: int, max_cpu_s: float) -> None:
         self._server_pid = server_pid
         self._max_cpu_s = max_cpu_s
-        self._is_busy = False
         self._source: tuple[str, Fields] | None = None  # what `_matches` was compiled from
         self._matches: Predicate = bool
 
     def respond(self, expression: str, fields: Fields, records: list[Record]) -> list[bool] | str:
-        self._is_busy = True
         _exit_after(self._max_cpu_s if records else MAX_VALIDATION_CPU_S)
         try:
             return self._test(expression, fields, records)
         except ValueError as error:
             return str(error)
-        except MemoryError:
-            return f"the filter needs more than {MAX_MEMORY_BYTES >> 20} MiB of memory"
         finally:
             _exit_after(0)
-            self._is_busy = False
 
-    def check_limits(self, *_: object) -> None:
+    def exit_if_orphaned(self, *_: object) -> None:
         if os.getppid() != self._server_pid:
             sys.exit()
-        if not self._is_busy:
-            return
-        # macOS doesn't enforce RLIMIT_AS.
-        if sys.platform == "darwin" and resource.getrusage(resource.RUSAGE_SELF).ru_maxrss > MAX_MEMORY_BYTES:
-            raise MemoryError
 
     def _test(self, expression: str, fields: Fields, records: list[Record]) -> list[bool]:
         if self._source != (expression, fields):

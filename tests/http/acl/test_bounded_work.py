@@ -56,11 +56,9 @@ def cluster():
 
 
 @pytest.mark.parametrize(("path", "field"), [("vars", "Path"), ("acl/tokens", "Name"), ("acl/tokens", "Policies")])
-def test_simulated_server_limits_backtracking(cluster, path, field):
-    assert len(cluster.ask("GET", f"/v1/{path}?filter={field}+matches+{quote('`(?=a{128})`')}").json) == 1
-    reply = cluster.ask("GET", f"/v1/{path}?filter={field}+matches+`(?=(a*)*=)`")
-    assert reply.status == 400
-    assert "could be too slow" in reply.text
+def test_simulated_server_does_not_backtrack(cluster, path, field):
+    assert len(cluster.ask("GET", f"/v1/{path}?filter={field}+matches+{quote('`a{128}`')}").json) == 1
+    assert cluster.ask("GET", f"/v1/{path}?filter={field}+matches+`(a*)*=`").json == []
 
 
 @pytest.mark.parametrize(

@@ -63,8 +63,8 @@ def test_expressions(text: str, expected: bool) -> None:
         ("Path == 'a'", "invalid syntax at \"'a'\""),
         ('Path == "a', 'invalid syntax at "\\"a"'),
         (
-            "Path matches `a{99999999999}`",
-            'invalid regular expression "a{99999999999}"',
+            "Path matches `a{1001}`",
+            'invalid regular expression "a{1001}"',
         ),
         ("Path matches `[`", 'invalid regular expression "["'),
         ("ModifyIndex == x", 'ModifyIndex must be a number, got "x"'),

@@ -12,16 +12,16 @@ import uvloop
 
 from raftsim.http.endpoints.variable_pages import ListOptions, variable_page
 from raftsim.http.errors import HttpError
-from raftsim.http.filters import patterns, worker_pool
+from raftsim.http.filters import worker_pool
 from raftsim.http.filters.request_filter import RequestFilter
 from raftsim.http.params import read_params
 from raftsim.http.query import parse_query
-from raftsim.machine.acl_permissions import EVERYTHING, Access
+from raftsim.machine.acl_permissions import Access
 from raftsim.machine.acl_policy import read_rules
 from raftsim.network.time_slices import TimeSlices
 
-ENDLESS = "(?x)(a+) +b"  # The space hides the repeated group.
-LONG = "a" * 128
+SLOW = "[ab]{999}" * 20 + "c"  # Each character of a value costs up to 20,000 steps.
+LONG = "a" * 500_000
 
 
 @pytest.fixture
@@ -54,7 +54,7 @@ async def select(pool, pattern, *paths):
 
 
 async def test_concurrent_requests_share_workers(pool, started, monkeypatch):
-    monkeypatch.delattr(patterns, "re")  # The server's process must not even compile a pattern.
+    monkeypatch.setitem(sys.modules, "re2", None)  # The server's process must not even compile a pattern.
     paths = [f"\xe9\n{number}" for number in range(300)]
     results = await asyncio.gather(*(select(pool, f"({digit})+$", *paths) for digit in range(10)))
     assert results == [paths[digit::10] for digit in range(10)]
@@ -62,7 +62,7 @@ async def test_concurrent_requests_share_workers(pool, started, monkeypatch):
 
 
 async def test_slow_batch_continues_in_later_turns(pool):
-    assert await select(pool, r"(a*)a*a*\1b", *[LONG, "b"] * 3) == ["b"] * 3
+    assert await select(pool, f"^b|{SLOW}", *[LONG[:4000], "b"] * 3) == ["b"] * 3
 
 
 async def test_invalid_pattern_is_rejected_without_records(pool):
@@ -73,18 +73,11 @@ async def test_invalid_pattern_is_rejected_without_records(pool):
 async def test_cpu_limit(pool, monkeypatch):
     monkeypatch.setattr(worker_pool, "MAX_CPU_S", 0.1)
     with pytest.raises(HttpError, match=r"400 .* more than 0.1 s of CPU time"):
-        await select(pool, ENDLESS, LONG)
-
-
-@pytest.mark.linux
-@pytest.mark.integration
-async def test_memory_limit(pool):
-    with pytest.raises(HttpError, match=r"400 .* MiB of memory"):
-        await select(pool, "(?x)() {4000000000}", "a")
+        await select(pool, SLOW, LONG)
 
 
 async def test_canceled_request_kills_its_worker(pool, started):
-    slow = asyncio.create_task(select(pool, ENDLESS, LONG))
+    slow = asyncio.create_task(select(pool, SLOW, LONG))
     worker = await started.get()
     assert await select(pool, "a", "a", "b") == ["a"]
     slow.cancel()
@@ -98,7 +91,7 @@ async def test_canceled_request_kills_its_worker(pool, started):
 def test_cancellation_at_any_point_releases_only_the_worker(new_loop, iterations, started):
     async def cancel_and_open_files(files):
         pool = worker_pool.WorkerPool(TimeSlices(), enabled=True)
-        slow = asyncio.create_task(select(pool, ENDLESS, LONG))
+        slow = asyncio.create_task(select(pool, SLOW, LONG))
         for _ in range(iterations):
             await asyncio.sleep(0)
         slow.cancel()
@@ -117,7 +110,7 @@ def test_cancellation_at_any_point_releases_only_the_worker(new_loop, iterations
 
 
 async def test_killed_workers_are_replaced(pool, started):
-    slow = asyncio.create_task(select(pool, ENDLESS, LONG))
+    slow = asyncio.create_task(select(pool, SLOW, LONG))
     (await started.get()).kill()
     with pytest.raises(HttpError, match="500 the filter's process exited"):
         await slow
@@ -147,7 +140,7 @@ def test_worker_that_exits_before_its_first_batch_is_reported(new_loop, monkeypa
 async def test_busy_worker_exits_if_its_parent_is_not_the_server(pool, monkeypatch):
     monkeypatch.setattr(worker_pool, "os", SimpleNamespace(getpid=os.getppid, set_blocking=os.set_blocking))
     with pytest.raises(HttpError, match="exited with code 0"):
-        await select(pool, ENDLESS, LONG)
+        await select(pool, SLOW, *[LONG[:4000]] * 1000)
 
 
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
@@ -198,7 +191,7 @@ async def test_half_closed_client_has_limited_time(pool, monkeypatch):
     assert await run("a")
     monkeypatch.setattr(worker_pool, "MAX_HALF_CLOSED_S", 0.01)
     with pytest.raises(HttpError, match="408 the filter was canceled"):
-        await run(ENDLESS)
+        await run(SLOW)
 
 
 async def list_variables(pool, access, pattern, paths):
@@ -212,13 +205,12 @@ def anonymous_access(path):
     return Access(policies={"anonymous": rules})
 
 
-def slow_to_compile(classes):
-    return "(?i)" + "".join(f"[{chr(0x100 + number)}-\uffee]?" for number in range(classes))
+def slow_to_compile(repetitions):
+    return "a{0,1000}" * repetitions
 
 
-@pytest.mark.parametrize("pattern", [slow_to_compile(300), "a{0,1000}" * 50], ids=["re", "RE2"])
-async def test_slow_compilation_is_stopped_unless_the_client_may_list_a_variable(pool, started, pattern):
-    assert await list_variables(pool, anonymous_access("public"), pattern, ["secret"]) == b"[]"
+async def test_slow_compilation_is_stopped_unless_the_client_may_list_a_variable(pool, started):
+    assert await list_variables(pool, anonymous_access("public"), slow_to_compile(50), ["secret"]) == b"[]"
     assert started.get_nowait().returncode == -signal.SIGVTALRM
     assert await select(pool, "a", "a", "b") == ["a"]
 
@@ -228,13 +220,13 @@ async def test_invalid_pattern_is_rejected_even_if_the_list_is_empty(pool):
         await list_variables(pool, anonymous_access("public"), "(", [])
 
 
-@pytest.mark.parametrize(
-    ("pattern", "count"), [(slow_to_compile(40) + "b", 1), (ENDLESS, 200)], ids=["compile", "match"]
-)
+@pytest.mark.parametrize(("pattern", "count"), [(slow_to_compile(20) + "b", 1), (SLOW, 200)], ids=["compile", "match"])
 async def test_slow_filter_works_on_what_the_anonymous_policy_allows(pool, pattern, count):
     assert await list_variables(pool, anonymous_access("*"), pattern, ["a" * 16] * count) == b"[]"
 
 
 async def test_slow_invalid_pattern_is_rejected_once_there_is_a_variable(pool):
-    with pytest.raises(HttpError, match=r"400 .* RE2 can't run it"):
-        await list_variables(pool, EVERYTHING, slow_to_compile(40) + "(?=a)", ["a"])
+    work = RequestFilter(f"Path matches `{slow_to_compile(30)}` and Path matches `(`")
+    await pool.run(work.validate())
+    with pytest.raises(HttpError, match=r"400 .* invalid regular expression"):
+        await pool.run(work.select([{"Path": "a"}]))
