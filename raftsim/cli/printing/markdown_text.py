@@ -4,95 +4,82 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
+from markdown_it import MarkdownIt
+from markdown_it.tree import SyntaxTreeNode
+
 from raftsim.cli.printing.code_blocks import code_lines, output_lines
 from raftsim.cli.printing.fitted_table import table_lines
-from raftsim.cli.printing.results import INDENT
 from raftsim.cli.printing.terminal import Style, styled, uses_color
 from raftsim.cli.printing.word_wrap import GLUE, visible_width, wrap_line
 
-_INLINE: Final = re.compile(
-    r"`(?P<code>[^`]+)`"
-    r"|!?\[(?P<label>(?:`[^`]*`|[^]`])+)\]\((?P<target>[^)]+)\)"
-    r"|\*\*(?P<strong>.+?)\*\*"
-    r"|(?<![\w*])\*(?P<emphasis>\w[^*]*)\*"
-    r"|\\(?P<literal>[*_<>|])"
-)
-_FENCE: Final = re.compile(r"(?P<marker>`{3,})(?P<language>\w*)(?P<options>.*)")
-_LIST_MARKER: Final = re.compile(r" *(?:- |\d+\. )")
-_CELL_BORDER: Final = re.compile(r"(?<!\\)\|")
 _QUOTE_MARKER: Final = "> "
 
 
 def render(markdown: str, topics: Mapping[str, Path], width: int) -> str:
     """Lay out a page in `width` columns. Links to other topics become `raftsim guide` commands."""
-    renderer = _Renderer(topics, width)
-    lines = markdown.splitlines()
-    rendered: list[str] = []
-    while lines:
-        count, block = renderer.first_block(lines)
-        rendered += block
-        del lines[:count]
-    return "\n".join(rendered).strip() + "\n"
+    tokens = MarkdownIt("commonmark", {"html": False}).enable("table").parse(markdown)
+    lines = _Renderer(markdown, topics).blocks(SyntaxTreeNode(tokens), width)
+    return "\n".join(lines).strip() + "\n"
 
 
 class _Renderer:
-    def __init__(self, topics: Mapping[str, Path], width: int) -> None:
+    def __init__(self, markdown: str, topics: Mapping[str, Path]) -> None:
+        self._source = markdown.split("\n")
         self._topics = topics
-        self._width = width
 
-    def first_block(self, lines: list[str]) -> tuple[int, list[str]]:
-        """Render the block that `lines` start with. Return the number of lines that it used, and the result."""
-        first, *rest = lines
-        if fence := _FENCE.fullmatch(first):
-            code = list(takewhile(lambda line: line != fence["marker"], rest))
-            file_names = [styled(f"{name}:", Style.BOLD) for name in re.findall(r"file=(\S+)", fence["options"])]
-            return len(code) + 2, [*file_names, *code_lines(code, fence["language"], self._width)]
-        if not first or first.startswith(INDENT):
-            return 1, output_lines(first.removeprefix(INDENT), self._width)
-        if first.startswith("#"):
-            return 1, self._heading(first)
-        if first.startswith("|"):
-            rows = list(takewhile(lambda line: line.startswith("|"), lines))
-            return len(rows), self._table(rows)
-        paragraph = [first, *takewhile(_continues_paragraph, rest)]
-        return len(paragraph), list(self._paragraph(paragraph))
+    def blocks(self, parent: SyntaxTreeNode, width: int) -> Iterator[str]:
+        """Render the children of `parent`, with a blank line wherever the source has one between them."""
+        for position, node in enumerate(parent.children):
+            if position and node.map and not self._source[node.map[0] - 1].strip("> "):
+                yield ""
+            yield from self._block(node, width)
 
-    def _heading(self, line: str) -> list[str]:
-        title = wrap_line(styled(self._inline(line.lstrip("# ")), Style.BOLD), self._width, "")
-        underline = ("=" if line.startswith("# ") else "-") * max(map(visible_width, title))
-        return [*title, styled(underline, Style.DIM)]
+    def _block(self, node: SyntaxTreeNode, width: int) -> Iterator[str]:
+        match node.type:
+            case "paragraph":
+                yield from wrap_line(self._inline(node), width)
+            case "heading":
+                title = wrap_line(styled(self._inline(node), Style.BOLD), width, "")
+                yield from title
+                yield styled(("=" if node.tag == "h1" else "-") * max(map(visible_width, title)), Style.DIM)
+            case "fence":
+                yield from (styled(f"{name}:", Style.BOLD) for name in re.findall(r"file=(\S+)", node.info))
+                yield from code_lines(node.content.splitlines(), node.info.partition(" ")[0], width)
+            case "code_block":
+                for line in node.content.splitlines():
+                    yield from output_lines(line, width)
+            case "table":
+                heading, *rows = ([*map(self._inline, row.children)] for row in node.walk() if row.type == "tr")
+                yield from table_lines([heading], rows, width, ruled=True)
+            case "blockquote":
+                for line in self.blocks(node, width - len(_QUOTE_MARKER)):
+                    yield styled(_QUOTE_MARKER, Style.WARNING) + line
+            case "list_item":
+                margin = f"{node.info}{node.markup} "
+                for line in self.blocks(node, width - len(margin)):
+                    yield line and margin + line
+                    margin = " " * len(margin)
+            case _:
+                yield from self.blocks(node, width)
 
-    def _table(self, lines: list[str]) -> list[str]:
-        heading, _, *rows = ([self._cell(cell) for cell in _CELL_BORDER.split(line)[1:-1]] for line in lines)
-        return table_lines([heading], rows, self._width, ruled=True)
-
-    def _cell(self, text: str) -> str:
-        return self._inline(text.strip().replace("\\|", "|"))
-
-    def _paragraph(self, lines: list[str]) -> Iterator[str]:
-        if not lines[0].startswith(_QUOTE_MARKER):
-            text = " ".join([lines[0], *(line.strip() for line in lines[1:])])
-            yield from wrap_line(self._inline(text), self._width)
-            return
-        text = " ".join(line.removeprefix(_QUOTE_MARKER) for line in lines)
-        for line in wrap_line(self._inline(text), self._width - len(_QUOTE_MARKER)):
-            yield styled(_QUOTE_MARKER, Style.WARNING) + line
-
-    def _inline(self, text: str) -> str:
-        def replacement(match: re.Match[str]) -> str:
-            if match["code"]:
-                return _code(match["code"])
-            if match["label"]:
-                return self._inline(match["label"]) + self._destination(match["target"])
-            if match["literal"]:
-                return match["literal"]
-            return styled(self._inline(match["strong"] or match["emphasis"]), Style.BOLD)
-
-        return _INLINE.sub(replacement, text)
+    def _inline(self, node: SyntaxTreeNode) -> str:
+        text = "".join(map(self._inline, node.children))
+        match node.type:
+            case "text":
+                return node.content
+            case "softbreak" | "hardbreak":
+                return " "
+            case "code_inline":
+                return _code(node.content)
+            case "strong" | "em":
+                return styled(text, Style.BOLD)
+            case "link" | "image" if node.markup != "autolink":
+                return text + self._destination(str(node.attrs["href" if node.type == "link" else "src"]))
+            case _:
+                return text
 
     def _destination(self, target: str) -> str:
         """Return how to follow a link from a terminal, or "" if there's no way."""
@@ -102,10 +89,6 @@ class _Renderer:
         topic = Path(page).stem
         command = f"raftsim guide {topic}{separator}{heading}".replace(" ", GLUE)
         return f" ({styled(command, Style.COMMAND)})" if topic in self._topics else ""
-
-
-def _continues_paragraph(line: str) -> bool:
-    return bool(line) and not line.startswith(("#", "|", "```")) and not _LIST_MARKER.match(line)
 
 
 def _code(code: str) -> str:
