@@ -16,6 +16,7 @@ from raftsim.agent.formats.document import MAX_FILE_BYTES
 from raftsim.agent.server_files import write_durably
 from raftsim.base.input.nesting import load_json
 from raftsim.base.input.size import read_file
+from raftsim.base.quoting import quoted
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.server.storage.file_system import OS_FILES
 
@@ -44,14 +45,15 @@ def delete_journal(directory: Path) -> None:
 def load_journal(directory: Path, names: Collection[str]) -> Journal | None:
     """Return the journal of the cluster whose servers are `names`, if it has one. Raises ClusterError or OSError."""
     path = directory / _FILE
-    try:
-        document = load_json(read_file(path, MAX_FILE_BYTES))
-    except FileNotFoundError:
+    if not is_unfinished(directory):
         return None
-    except ValueError:
-        document = None
-    match document:
-        case {"survivor": str(survivor), "recoveries": int(recoveries), "members": dict(members)}:
-            if {survivor, *members} <= set(names):
-                return Journal(survivor, recoveries, members)
-    raise ClusterError(f"{path}: corrupt file. Delete it, try again, and then add any missing members yourself")
+    import msgspec  # noqa: PLC0415 - `cluster status` imports this module, and must start quickly
+
+    advice = "Delete it, try again, and then add any missing members yourself"
+    try:
+        journal = msgspec.convert(load_json(read_file(path, MAX_FILE_BYTES)), Journal)
+    except ValueError as error:
+        raise ClusterError(f"{path}: corrupt file: {error}. {advice}") from None
+    if unknown := {journal.survivor, *journal.members} - set(names):
+        raise ClusterError(f"{path}: corrupt file: unknown server {quoted(min(unknown))}. {advice}")
+    return journal

@@ -11,7 +11,7 @@ from tests.cli.stub import Stub
 from tests.cli.terminal import TIMEOUT_S, environment
 from tests.ops.why.test_status_reasons import status
 
-HEAVY = {"aiohttp", "asyncio", "cryptography", "raftsim.sim.world", "ruamel.yaml"}
+HEAVY = {"aiohttp", "asyncio", "cryptography", "markdown_it", "msgspec", "raftsim.sim.world", "ruamel.yaml"}
 
 
 def imported(*args: str, **variables: str) -> set[str]:

@@ -6,12 +6,13 @@ Findings are compared by symptom. Seeds can't identify them, because almost any 
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import dataclass
-from typing import Any, Final
+from dataclasses import dataclass, replace
+from typing import Final
 
 from raftsim.base.input.nesting import load_json
 from raftsim.base.input.registry import reader
-from raftsim.grader.findings.symptoms import Kind, Symptom
+from raftsim.base.quoting import one_line
+from raftsim.grader.findings.symptoms import Symptom
 from raftsim.grader.results.grading import SCHEMA
 
 MAX_BASELINE_BYTES: Final = 64 << 20
@@ -83,23 +84,26 @@ def parse_baseline(text: str) -> Baseline:
     return Baseline(tuple(_finding(finding, number) for number, finding in enumerate(findings, start=1)), seed_count)
 
 
-def _finding(finding: Any, number: int) -> KnownFinding:
+@dataclass(frozen=True, slots=True)
+class _Match:
+    reference: str
+
+
+@dataclass(frozen=True, slots=True)
+class _StoredFinding:
+    symptom: Symptom
+    text: str = ""
+    headline: str = ""
+    matches: tuple[_Match, ...] = ()
+    seeds: tuple[object, ...] = ()
+
+
+def _finding(finding: object, number: int) -> KnownFinding:
+    import msgspec  # noqa: PLC0415 - only a run with a baseline pays for the import
+
     try:
-        fields = finding["symptom"]
-        symptom = Symptom(
-            invariant=_string(fields["invariant"]),
-            kind=Kind(fields["kind"]),
-            message=_string(fields["message"]),
-            function=_string(fields["function"]),
-            blockage=_string(fields.get("blockage", "")),
-            issues=tuple(_string(match["reference"]) for match in finding.get("matches", ())),
-        )
-        return KnownFinding(symptom, _string(finding.get("headline") or finding["text"]), len(finding.get("seeds", ())))
-    except KeyError, TypeError, ValueError:
-        raise BadBaseline(f"finding {number} is malformed") from None
-
-
-def _string(value: object) -> str:
-    if not isinstance(value, str):
-        raise TypeError(value)
-    return value
+        stored = msgspec.convert(finding, _StoredFinding)
+    except msgspec.ValidationError as error:
+        raise BadBaseline(f"finding {number} is malformed ({one_line(str(error))})") from None
+    symptom = replace(stored.symptom, issues=tuple(match.reference for match in stored.matches))
+    return KnownFinding(symptom, stored.headline or stored.text, len(stored.seeds))

@@ -122,7 +122,7 @@ def test_first_screen_explains_the_failure(sweep) -> None:
         ("[" * 100_000, "isn't valid JSON"),
         ("[]", "isn't a raftsim.test/1 result"),
         ('{"schema": "raftsim.test/1", "verdict": "fail"}', "no list of findings"),
-        ('{"schema": "raftsim.test/1", "findings": [{"symptom": []}]}', "finding 1 is malformed"),
+        ('{"schema": "raftsim.test/1", "findings": [{"symptom": []}]}', "finding 1 is malformed (Expected `object`"),
         ('{"schema": "raftsim.test/1", "findings": [], "seeds": "9"}', "number of seeds"),
     ],
     ids=range(7),
