@@ -9,6 +9,8 @@ from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from raftsim.api_client.client import UNEXPECTED_RESPONSE, ApiError, record
+from raftsim.base.input import LimitExceeded
+from raftsim.base.input.nesting import check_json
 
 MAX_FRAME_BYTES: Final = 1 << 20  # maximum size of one JSON object
 # How long to wait for a complete frame. An idle server sends empty frames, at most once per second.
@@ -22,10 +24,14 @@ def frames(pieces: Iterable[str]) -> Iterator[dict[str, Any]]:
     frame_start = time.monotonic()
     for piece in pieces:
         text += piece
+        try:
+            check_json(text.encode(errors="replace"))
+        except LimitExceeded as error:
+            raise ApiError(UNEXPECTED_RESPONSE) from error
         while text := text.lstrip():
             try:
                 frame, end = decoder.raw_decode(text)
-            except (ValueError, RecursionError) as error:
+            except ValueError as error:
                 if len(text) > MAX_FRAME_BYTES or not text.startswith("{"):
                     raise ApiError(UNEXPECTED_RESPONSE) from error
                 break  # wait for the rest of the frame

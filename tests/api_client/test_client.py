@@ -141,6 +141,11 @@ def test_command_times_out_even_if_bytes_trickle_in(
     assert capsys.readouterr().err.endswith(f"no response from {address} within 0.2 s\n")
 
 
+def test_deeply_nested_log_frame_is_rejected() -> None:
+    with pytest.raises(ApiError):
+        list(log_stream.frames(['{"a":' * 201 + "1" + "}" * 201]))
+
+
 def test_monitor_times_out_without_a_complete_line(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

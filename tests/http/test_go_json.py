@@ -82,6 +82,7 @@ def test_truncated_json_is_an_unexpected_eof(value: Any, data: st.DataObject) ->
         ('["a\nb"]', "invalid character '\\n' in string literal"),
         ('["\\q"]', "invalid character"),
         ("[" * 100_000, "exceeded max depth"),
+        ("[" * 201 + "]" * 201, "exceeded max depth"),
     ],
 )
 def test_decode_errors(text: str, message: str) -> None:

@@ -13,6 +13,7 @@ from time import monotonic
 from typing import Any, ClassVar, Final
 
 from raftsim.base import system
+from raftsim.base.input.nesting import check_json
 from raftsim.grader.loading.call_limit import CALL_S
 
 # Time limit for a process's first response, which is longer because `go run` has to compile first.
@@ -162,8 +163,9 @@ class Process:
 
 def _parse(line: bytes) -> dict[str, Any]:
     try:
+        check_json(line)
         response = _DECODE(line.decode())
-    except ValueError, RecursionError:
+    except ValueError:
         response = None
     if not isinstance(response, dict):
         text = line.decode(errors="replace").strip()

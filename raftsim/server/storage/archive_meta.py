@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import msgpack
 
+from raftsim.base.input.nesting import load_json
 from raftsim.machine.variable_records import MAX_UINT64
 from raftsim.raft.config import Config
 from raftsim.raft.log import SnapshotMeta
@@ -97,8 +98,8 @@ def _peers(config: Config) -> bytes:
 def parse_meta(text: bytes) -> Meta:
     """Parse `meta.json`. Raises ArchiveError if it's invalid."""
     try:
-        document = json.loads(text)
-    except (ValueError, RecursionError) as error:
+        document = load_json(text)
+    except ValueError as error:
         raise _decode_error(str(error) if text else "EOF") from None
     if not isinstance(document, dict):
         raise _decode_error("not an object")

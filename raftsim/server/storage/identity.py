@@ -6,6 +6,7 @@ import json
 from dataclasses import asdict, dataclass
 from typing import Any, Final
 
+from raftsim.base.input.nesting import load_json
 from raftsim.raft.log import INCARNATIONS
 from raftsim.server.history import History, Recovery
 from raftsim.server.initial_disks import InitialDisks
@@ -48,7 +49,7 @@ def read_identity(directory: Directory) -> Identity | None:
         return None
     path = f"{directory.path}/{IDENTITY_FILE}"
     try:
-        document = json.loads(files.read_file(directory, IDENTITY_FILE))
+        document = load_json(files.read_file(directory, IDENTITY_FILE))
     except ValueError:
         raise StorageError(f"{path}: invalid JSON") from None
     match document:

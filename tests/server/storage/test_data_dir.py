@@ -132,6 +132,7 @@ def test_identity_mismatch_is_rejected(tmp_path: Path, ids: dict[str, str], mess
     ("content", "message"),
     [
         ("{", "identity.json: invalid JSON"),
+        pytest.param("[" * 200_000, "identity.json: invalid JSON", id="deep"),
         ("[]", "identity.json: invalid identity file"),
         ('{"format": 1, "cluster_id": "c1"}', "identity.json: invalid identity file"),
         (

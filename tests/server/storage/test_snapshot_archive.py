@@ -141,6 +141,12 @@ def test_invalid_archive_errors(data: bytes, text: str | None) -> None:
     )
 
 
+@pytest.mark.parametrize("depth", [201, 200_000])
+def test_deeply_nested_metadata_is_refused_with_the_limit(depth: int) -> None:
+    message = refused(archive(described=b"[" * depth + b"]" * depth))
+    assert message.endswith("failed to decode snapshot metadata: nested more than 200 levels deep")
+
+
 def test_truncation_at_any_offset_is_rejected() -> None:
     data = archive(b"state of a few bytes")
     for end in range(len(data)):

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from raftsim.base.input.expansion import ExpansionBudget
+from raftsim.base.input.nesting import check_json
 from raftsim.ops.logs.reading.json_records import MESSAGE_KEYS, Record, flatten
 
 MAX_VALUE_CHARS: Final = 1 << 22  # A larger value is searched for the objects inside it.
@@ -40,6 +41,8 @@ def records(chunks: Iterator[bytes], budget: ExpansionBudget) -> Iterator[tuple[
     while retries < _MOST_RETRIES and buffer.skip_punctuation():
         try:
             value, end = _DECODER.raw_decode(buffer.text, buffer.position)
+            # The value's end isn't known any earlier. The check makes the outcome independent of the stack's size.
+            check_json(buffer.text[buffer.position : end].encode(errors="replace"))
             lines = list(_records_in(value, {}, 0))
         except ValueError, RecursionError:
             if len(buffer.text) - buffer.position < MAX_VALUE_CHARS and buffer.read_more():

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Final
 
+from raftsim.base.input.nesting import check_json
 from raftsim.ops.logs.reading.formats import has_level, unescape
 
 # Each list has lowercase keys, in order of preference. CSV exports use the same names for their columns.
@@ -43,7 +44,8 @@ def decode_record(text: str) -> dict[str, str]:
     """
     while text.startswith(("{\\", "{ \\")) and (unquoted := _QUOTED_ONCE.sub(r"\1", text)) != text:
         text = unquoted
-    with suppress(ValueError, RecursionError):
+    with suppress(ValueError):
+        check_json(text.encode(errors="replace"))
         record = _DECODER.raw_decode(text)[0]
         if isinstance(record, dict):
             return flatten(record)
