@@ -13,12 +13,13 @@ from raftsim.embed.arguments import create_machine
 from raftsim.machine.sessions import Sessions
 from raftsim.scenario import Cluster, InvariantBroken
 from raftsim.testing import ClusterStateMachine, clusters, on_every_replica, simulate
+from tests.depth import scaled
 from tests.replicated.banks import Bank
 
 if TYPE_CHECKING:
     from decimal import Decimal as Unimported
 
-SHORT = settings(max_examples=2, phases=[Phase.generate], derandomize=True, database=None, deadline=None)
+SHORT = settings(max_examples=scaled(2, at_least=2), phases=[Phase.generate], deadline=None)
 
 
 @pytest.fixture
@@ -79,6 +80,7 @@ def test_local_state_machine_is_replayed():
         cluster.finish()
 
 
+@pytest.mark.hypothesis
 def test_property():
     leaders = []
 

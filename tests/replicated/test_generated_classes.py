@@ -9,6 +9,7 @@ from hypothesis import HealthCheck, event, given, seed, settings
 from hypothesis import strategies as st
 
 from raftsim.replicated import Call
+from tests.depth import scaled
 from tests.replicated.test_adapter import restored, saved
 from tests.replicated.test_hints import load
 
@@ -151,7 +152,7 @@ def outline(state, *, has_float_hint):
 
 
 @seed(143)
-@settings(max_examples=400, deadline=None, database=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=scaled(400), deadline=None, database=None, suppress_health_check=list(HealthCheck))
 @given(classes(), st.booleans())
 def test_a_restart_changes_nothing_unless_the_class_is_refused(generated, future):
     source, steps = generated

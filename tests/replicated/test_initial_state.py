@@ -14,10 +14,11 @@ from raftsim.machine.sessions import session_command
 from raftsim.replicated import Call, Replicated, command
 from raftsim.scenario import Cluster, InvariantBroken
 from raftsim.testing import ClusterStateMachine
+from tests.depth import scaled
 from tests.replicated.banks import Bank
 from tests.replicated.test_adapter import saved
 
-QUICK = settings(ClusterStateMachine.TestCase.settings, max_examples=3, phases=[Phase.generate])
+QUICK = settings(ClusterStateMachine.TestCase.settings, max_examples=scaled(3, at_least=3), phases=[Phase.generate])
 
 
 @dataclass
@@ -54,6 +55,7 @@ def test_every_server_starts_from_the_first_leaders_defaults():
         assert len({cluster.send(Call(Bank.balance, "alice"), via=name).unwrap() for name in cluster.names}) == 1
 
 
+@pytest.mark.hypothesis
 def test_a_rehearsal_accepts_a_changed_default():
     class Upgrade(ClusterStateMachine):
         machine = RicherBank
@@ -75,6 +77,7 @@ def test_a_simulation_blames_the_command_that_shares_an_object(padding):
     assert "Lists.first and Lists.second have the same list" in str(raised.value)
 
 
+@pytest.mark.hypothesis
 def test_a_derived_test_finds_a_shared_object(tmp_path):
     class Sharing(ClusterStateMachine):
         machine = Lists

@@ -155,6 +155,7 @@ def test_skipped_replay_gets_a_warning():
     assert "hash seed wasn't checked" in warning_of(test)
 
 
+@pytest.mark.hypothesis
 def test_example_that_never_verifies_is_replayed():
     class Hasher(Bank):
         @command
