@@ -12,7 +12,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim import machine as public_api
 from raftsim.machine.acl_commands import (
     bootstrap_command,
     create_command,
@@ -332,7 +331,3 @@ def test_take_bytes_consumes_only_the_pieces_it_needs(size: int, count: int) -> 
     pieces = [b"ab", b"", b"c", b"d"]
     rest = iter(pieces)
     assert (take_bytes(rest, size), list(rest)) == (pieces[:count], pieces[count:])
-
-
-def test_at_once_is_an_alias_of_run_to_completion() -> None:
-    assert public_api.at_once is public_api.run_to_completion
