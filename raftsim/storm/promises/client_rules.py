@@ -66,9 +66,10 @@ class ClientRules(Rules):
         pending, message = self._pending[event.node], event.subject
         if pending:
             self._waiting.check(pending.values())
-        if type(message) is Relay and self._raft(event.node).role == LEADER:
-            self._relayed = message.request
-            if isinstance(message.request, ReadIndex):
+        if type(message) is Relay:
+            if self._raft(event.node).role == LEADER:
+                self._relayed = message.request
+            if isinstance(message.request, ReadIndex):  # A candidate may hold it, and confirm it once it leads.
                 self._asked_at[message.src, message.id] = event.time
         elif type(message) is RelayReply and (message.dst, message.id) in self._asked_at:
             self._on_read_index(event.node, self._asked_at.pop((message.dst, message.id)), message.outcome)

@@ -102,3 +102,7 @@ def test_runaway_message_loop_ends_the_run(monkeypatch: pytest.MonkeyPatch) -> N
     result = run(0, SHORT_S)
     assert (result.verdict, result.failed_check) == ("violated", final_repair.CONVERGENCE)
     assert result.text.endswith(f"never went idle ({3 * swarm.LINES} events)")
+
+
+def test_a_read_index_that_a_candidate_held_counts_as_confirmed():
+    assert run(980234).verdict == "pass"
