@@ -12,6 +12,7 @@ import pytest
 from raftsim.embed import ServerFailed
 from raftsim.machine.class_defaults import INITIAL_STATE
 from raftsim.replicated import Replicated, command, query
+from raftsim.server.compaction import Compaction
 from raftsim.server.initial_state import MAX_INITIAL_STATE_BYTES
 from tests.embed.conftest import FAST_ELECTIONS
 
@@ -69,7 +70,9 @@ async def test_a_new_field_takes_its_default_once(embed, tmp_path):
         assert await raft.call(old.take) == 6
 
 
-async def test_a_rollback_before_any_command_undoes_a_wrong_replay(embed):
+async def test_a_rollback_before_any_command_undoes_a_wrong_replay(embed, monkeypatch):
+    snapshots = []
+    monkeypatch.setattr(Compaction, "begin", lambda _, index: snapshots.append(index))
     old = tickets(2)
 
     class Buggy(with_fee(old, 5)):
@@ -83,7 +86,7 @@ async def test_a_rollback_before_any_command_undoes_a_wrong_replay(embed):
     for cls, last in ((Buggy, 12), (old, 3)):
         async with embed(machine=cls) as raft:
             assert (await raft.call(old.show))["last"] == last
-            await asyncio.sleep(0.3)  # for a snapshot, if the server wrongly takes one
+    assert not snapshots
 
 
 async def test_a_default_that_cannot_be_saved_is_stored_once_it_is_replaced(embed, tmp_path):
