@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from raftsim.machine.base import InvalidRequest, Slices, run_to_completion
 from raftsim.machine.class_defaults import INITIAL_STATE, ClassDefaults
@@ -26,6 +26,12 @@ from raftsim.replicated.values import codec_of, to_plain, to_tagged
 _SHOWN_BYTES: Final = 200
 
 
+class _InitialState(NamedTuple):
+    command: bytes
+    state: Any
+    has_new_fields: bool
+
+
 class ClassAdapter:
     """Implements `Machine` and `machine.plain_class.Adapter`. Raises TypeError if the class can't be replicated."""
 
@@ -41,7 +47,7 @@ class ClassAdapter:
         self._decoded = DecodedCalls()
         self._report_loss: Callable[[Loss], None] | None = None
         self.class_defaults = ClassDefaults(lambda max_bytes: initial_state_command(self.state, max_bytes))
-        self._initial_state: tuple[bytes, Any, bool] | None = None  # a command, and what `_decode_initial_state` found
+        self._initial_state: _InitialState | None = None  # decoded ahead, but not yet applied
 
     @property
     def sample_requests(self) -> list[bytes | tuple[Any, ...]]:
@@ -59,7 +65,7 @@ class ClassAdapter:
         """See `machine.base.DecodeAhead`."""
         call = _call_in(request)
         if is_committed and call is not None and call.startswith(INITIAL_STATE):
-            yield from self._decode_initial_state(call)
+            self._initial_state = yield from self._decode_initial_state(call)
         elif call is not None and not self._decoded.has(call, is_committed=is_committed):
             method, encoded = self._parse(request)
             arguments = yield from method.decoder.decode_in_slices(encoded, is_committed=is_committed)
@@ -69,35 +75,40 @@ class ClassAdapter:
         if self._capture is not None:
             self._capture.finish()
             self._capture = None
-        defaults = self.class_defaults
         if data.startswith(INITIAL_STATE):
-            if self._initial_state is None or self._initial_state[0] != data:
-                run_to_completion(self._decode_initial_state(data))
-            assert self._initial_state is not None
-            (_, self.state, defaults.has_new_fields), self._initial_state = self._initial_state, None
-            defaults.are_unused, defaults.are_stored = False, data != INITIAL_STATE
+            self._apply_initial_state(data)
             return None
         method, arguments = self._parse(data)
+        defaults = self.class_defaults
         if defaults.are_unused:
             defaults.are_unused = defaults.are_stored = False
         defaults.last_command_index = index
         return self._run(method, data, arguments)
 
-    def _decode_initial_state(self, command: bytes) -> Slices[None]:
+    def _apply_initial_state(self, command: bytes) -> None:
+        decoded, self._initial_state = self._initial_state, None
+        if decoded is None or decoded.command != command:
+            decoded = run_to_completion(self._decode_initial_state(command))
+        self.state = decoded.state
+        defaults = self.class_defaults
+        defaults.are_unused = False
+        defaults.are_stored = command != INITIAL_STATE
+        defaults.has_new_fields = decoded.has_new_fields
+
+    def _decode_initial_state(self, command: bytes) -> Slices[_InitialState]:
         # Keep the factory's own instance if possible, because it may have attributes that aren't fields.
         if command == INITIAL_STATE or command == (yield from initial_state_command(self.state, len(command))):
-            self._initial_state = command, self.state, False
-            return
+            return _InitialState(command, self.state, has_new_fields=False)
         try:
             reader = SnapshotReader([command.removeprefix(INITIAL_STATE)])
             reader.needs_known_field = False  # The commands that follow show whether the class is the right one.
             state = yield from self._read(reader, keeps=True)
         except ValueError as error:
             raise InvalidRequest(f"{self._class.__name__} can't read the cluster's initial state: {error}") from error
-        self._initial_state = command, state, self._lacks_fields(reader)
+        return _InitialState(command, state, self._lacks_fields(reader))
 
     def _lacks_fields(self, reader: SnapshotReader) -> bool:
-        """A snapshot with a new `state_version` would prevent a rollback, so that one isn't hurried."""
+        """An upgraded state doesn't count, because a snapshot with its `state_version` would prevent a rollback."""
         return not reader.has_all_fields and reader.version == self._class.state_version
 
     def prepare_to_apply(self) -> bool:
