@@ -6,6 +6,7 @@ import inspect
 
 import griffe
 
+from raftsim.base.signatures import signature_of
 from raftsim.scenario import Cluster
 
 
@@ -16,7 +17,7 @@ class GeneratedSteps(griffe.Extension):
         cluster = pkg["scenario.Cluster"].final_target
         for name, method in inspect.getmembers(Cluster, inspect.isfunction):
             if name not in cluster.all_members or cluster[name].is_attribute:
-                parameters = griffe.Parameters(*map(_parameter, inspect.signature(method).parameters.values()))
+                parameters = griffe.Parameters(*map(_parameter, signature_of(method).parameters.values()))
                 docstring = griffe.Docstring(method.__doc__ or "")
                 cluster.set_member(name, griffe.Function(name, parameters=parameters, docstring=docstring))
 
@@ -25,6 +26,6 @@ def _parameter(parameter: inspect.Parameter) -> griffe.Parameter:
     return griffe.Parameter(
         parameter.name,
         kind=griffe.ParameterKind[parameter.kind.name.lower()],
-        annotation=parameter.annotation if isinstance(parameter.annotation, str) else None,
+        annotation=None if parameter.annotation is parameter.empty else parameter.annotation,
         default=None if parameter.default is parameter.empty else repr(parameter.default),
     )

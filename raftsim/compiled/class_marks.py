@@ -31,7 +31,6 @@ _DATA: Final = {
     "trace/digest.py",
     "trace/events.py",
 }
-_FIRST_IMPORT: Final = "from __future__ import annotations\n"
 _CLASS: Final = re.compile(r"^class (?!Outcome:)\w+:", re.MULTILINE)
 _EXTENDED: Final = re.compile(r"^class Outcome:", re.MULTILINE)  # see scenario/model/explicit_outcome.py
 # A native dataclass with a generic base fails on import, so these requests stay ordinary Python classes.
@@ -50,4 +49,4 @@ def with_class_marks(path: str, source: str) -> str:
     marked = _CLASS.sub(rf"@mypyc_attr({', '.join(marks)})\n\g<0>", source)
     marked = _TYPED_REQUEST.sub(r"@mypyc_attr(native_class=False)\n\g<0>", marked)
     marked = _EXTENDED.sub(r"@mypyc_attr(allow_interpreted_subclasses=True)\n\g<0>", marked)
-    return marked.replace(_FIRST_IMPORT, f"{_FIRST_IMPORT}from mypy_extensions import mypyc_attr\n", 1)
+    return f"from mypy_extensions import mypyc_attr\n{marked}"

@@ -11,7 +11,7 @@ from dataclasses import fields
 from hypothesis import settings
 from hypothesis.strategies import SearchStrategy
 
-from raftsim.base.signatures import signature_of
+from raftsim.base.signatures import annotations_of, signature_of
 from raftsim.scenario.language.head_types import Head
 from raftsim.scenario.language.suggestions import intended
 from raftsim.testing.cluster_settings import ClusterSettings
@@ -51,7 +51,7 @@ def _advice(name: str, value: object, known: list[str], *, may_be_helper: bool) 
         return "Nothing calls it, so add @rule() or @invariant()" if is_test_code else ""
     if meant := intended(name, [setting.name for setting in fields(ClusterSettings)]):
         return f"Use cluster_settings = ClusterSettings({meant}=...)"
-    if meant := intended(name, Head.__annotations__):
+    if meant := intended(name, annotations_of(Head)):
         return f'Use head = {{"{meant}": ...}}'
     if meant := intended(name, signature_of(settings.__init__).parameters):
         return f"Set {meant} in TestCase.settings"

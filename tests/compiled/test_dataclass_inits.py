@@ -8,7 +8,7 @@ import pytest
 
 from raftsim.compiled.dataclass_inits import with_written_inits
 
-HEAD = "from __future__ import annotations\nfrom dataclasses import dataclass, field\nfrom typing import ClassVar\n"
+HEAD = "from dataclasses import dataclass, field\nfrom typing import ClassVar\n"
 PLAIN = '''
 @dataclass(slots=True)
 class Vote:

@@ -14,7 +14,7 @@ from raftsim.raft.raft import HANDLERS
 PACKAGE = Path(raftsim.raft.__file__).parent
 FILES = sorted(PACKAGE.rglob("*.py"))
 TREES = {path.name: ast.parse(path.read_text()) for path in FILES}
-ALLOWED = {"__future__", "typing", "dataclasses", "collections", "collections.abc", "enum", "math", "random"}
+ALLOWED = {"typing", "dataclasses", "collections", "collections.abc", "enum", "math", "random"}
 
 each_file = pytest.mark.parametrize("name", TREES)
 

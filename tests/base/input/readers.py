@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from importlib import import_module
-from inspect import signature
 from pathlib import Path
 
 import raftsim
 from raftsim.base.input.registry import READERS, Reader
+from raftsim.base.signatures import signature_of
 from raftsim.server.storage.file_system import OS_FILES
 
 PACKAGE = Path(raftsim.__file__).parent
@@ -33,7 +33,7 @@ def read(reader: Reader, data: bytes, directory: Path) -> None:
         return
     path = directory / reader.filename
     path.write_bytes(data)
-    first, *others = signature(reader.function).parameters.values()
+    first, *others = signature_of(reader.function).parameters.values()
     argument = {"Path": path, "str": str(path), "Sequence[str]": [str(path)]}[first.annotation]
     file_systems = {parameter.name: OS_FILES for parameter in others if parameter.annotation == "FileSystem"}
     reader.function(argument, **file_systems, **reader.arguments)
