@@ -3,8 +3,6 @@
 Arguments after `--` go to pytest, as in `nox -s soak -- tests/sim`. `search`, `growth`, and `full` have their own.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

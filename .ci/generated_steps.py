@@ -1,7 +1,5 @@
 """Show mkdocstrings the `Cluster` methods that are generated from the fault catalog or are aliases."""
 
-from __future__ import annotations
-
 import inspect
 
 import griffe

@@ -1,7 +1,5 @@
 """Adapt the manual, which is written to be read in the repository, to MkDocs."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -3,8 +3,6 @@
 A session runs only if the commit has no result for it, so repeating the command resumes an interrupted check.
 """
 
-from __future__ import annotations
-
 import argparse
 import fcntl
 import hashlib

@@ -8,8 +8,6 @@ section that describes the machine. If you later rerun some benchmarks on a diff
 own description.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import time

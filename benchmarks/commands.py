@@ -8,8 +8,6 @@ servers and 3,000 writes, and its trace contains 90,000 events. The maintenance 
 it's checked with one seed. The demo sits idle for one minute without the web UI open.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -3,8 +3,6 @@
 A process can only load one build of the simulator, so `compiled_worker.py` runs the other in a subprocess.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

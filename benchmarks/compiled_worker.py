@@ -1,7 +1,5 @@
 """Run the compiled build for `compiled_form.py`. Each input line has a run's arguments, and gets its measurements."""
 
-from __future__ import annotations
-
 import json
 import sys
 

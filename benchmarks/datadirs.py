@@ -1,7 +1,5 @@
 """Populate agents' data directories before they start, using the server's own storage code."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Run etcd and write to it through its JSON gateway or gRPC, which share a port. Writes are durable by default."""
 
-from __future__ import annotations
-
 import base64
 import json
 import shutil

@@ -5,8 +5,6 @@ uses its own connection and has a one-second timeout. The trial ends at the firs
 restarted.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import sys

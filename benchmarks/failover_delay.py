@@ -4,8 +4,6 @@ Each trial kills the leader of a simulated cluster with default settings. It end
 entry from its own term. Times are virtual, so the results are the same on every machine.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from math import ceil

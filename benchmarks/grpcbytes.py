@@ -5,8 +5,6 @@ keep calls cheap, every call after the first sends the same six bytes of headers
 The decoder doesn't parse the status, because a server sends a message if and only if the status is OK.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterable, Sequence
 

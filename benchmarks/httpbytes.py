@@ -1,7 +1,5 @@
 """Split a byte stream into HTTP/1.1 messages. A message without Content-Length is assumed to have no body."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

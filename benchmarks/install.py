@@ -5,8 +5,6 @@ single client writes sequentially through the leader. Its longest gap is the lon
 responses.
 """
 
-from __future__ import annotations
-
 import tempfile
 import threading
 import time

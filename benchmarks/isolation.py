@@ -1,7 +1,5 @@
 """Keeps the benchmarks and the tests away from the user's clusters, proxies, and state directory."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import shutil

@@ -5,8 +5,6 @@ the two servers that stay. The pause is the longest time between two successful 
 first request until the new leader has been serving for a while.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

@@ -6,8 +6,6 @@ client protocol, all clients share one connection, as they would in practice. Ov
 connection.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess

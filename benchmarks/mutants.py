@@ -1,7 +1,5 @@
 """Measure the CPU time that the swarm needs to find each mutant once."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator, Sequence

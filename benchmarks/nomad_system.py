@@ -1,7 +1,5 @@
 """Run real Nomad servers, which receive the same requests as raftsim. They only communicate with each other."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from dataclasses import dataclass

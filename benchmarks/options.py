@@ -1,7 +1,5 @@
 """Provide the benchmarks' shared command-line options, and helpers for running a benchmark and its cluster."""
 
-from __future__ import annotations
-
 import argparse
 import signal
 import sys

@@ -9,8 +9,6 @@ Load times are measured from the start of navigation. Each frame advances the cl
 draws the same frames.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Measure the static site's download size and its time to first display."""
 
-from __future__ import annotations
-
 import gzip
 import subprocess
 import sys

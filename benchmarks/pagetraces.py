@@ -1,7 +1,5 @@
 """Generate traces for the web UI benchmark: a long one, and one with many messages in flight."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Final

@@ -3,8 +3,6 @@
 The processes are killed when the cluster stops.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

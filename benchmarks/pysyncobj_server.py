@@ -4,8 +4,6 @@ PySyncObj has no client protocol, so this server adds the cheapest possible HTTP
 the bytes it needs instead of parsing it, and responds with a two-byte body.
 """
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 import json

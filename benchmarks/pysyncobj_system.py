@@ -1,7 +1,5 @@
 """Run PySyncObj with a journal file and a minimal HTTP front end (see pysyncobj_server.py)."""
 
-from __future__ import annotations
-
 import importlib.util
 import sys
 from dataclasses import dataclass

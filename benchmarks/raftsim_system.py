@@ -1,7 +1,5 @@
 """Run raftsim agents as `raftsim cluster start` does. Writes use HTTP (`PUT /v1/var/...`) or the client protocol."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Count the functions in each package that the agent tier's swarm calls, for `python -m benchmarks.tiers -reach`."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 from cProfile import Profile

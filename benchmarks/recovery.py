@@ -11,8 +11,6 @@ In the join's table, memory is each process's resident set size, and the leader'
 third server starts.
 """
 
-from __future__ import annotations
-
 import sys
 import tempfile
 import time

@@ -1,7 +1,5 @@
 """Report benchmark results. Progress goes to stderr, and the machine description and tables go to stdout or files."""
 
-from __future__ import annotations
-
 import json
 import os
 import platform

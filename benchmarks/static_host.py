@@ -1,7 +1,5 @@
 """Serve a directory of static files over HTTP."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial

@@ -1,7 +1,5 @@
 """Measure complete swarm runs for benchmarks.simulation, including all checkers and process startup."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -7,8 +7,6 @@ With -before, an older checkout runs the same seeds in alternating time slices, 
 in both. To compare the compiled builds, first run `python -m raftsim compile` in the root of that checkout too.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

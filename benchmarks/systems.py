@@ -1,16 +1,12 @@
 """Define the interface between a benchmark and the system under test, which is a cluster that accepts writes."""
 
-from __future__ import annotations
-
 import base64
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Protocol, TypeVar
-
-T = TypeVar("T")
+from typing import Protocol
 
 ROOT = Path(__file__).parent.parent  # the working directory for `python -m benchmarks...`
 SERVERS = 3
@@ -102,7 +98,7 @@ def value(number: int) -> str:
     return base64.b64encode((seed * VALUE_BYTES)[: VALUE_BYTES * 3 // 4]).decode()
 
 
-def wait_for(poll: Callable[[], T | None], description: str) -> T:
+def wait_for[T](poll: Callable[[], T | None], description: str) -> T:
     """Call `poll` until it returns a result. Raises BenchmarkError after START_TIMEOUT_S."""
     deadline = time.monotonic() + START_TIMEOUT_S
     while True:

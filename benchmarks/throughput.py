@@ -12,8 +12,6 @@ raftsim's agents can't import the `speed` extra, except in the system "raftsim H
 100 connections per source address, so 256 HTTP clients are spread across three loopback addresses.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Sequence

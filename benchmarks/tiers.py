@@ -8,8 +8,6 @@ With -reach, this instead reports the share of each package's functions that the
 The agent tier's cost is spread over asyncio, TCP, and the agent, with no single hot spot.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import time

@@ -4,8 +4,6 @@ A single process runs two correct implementations from the test suite, one at a 
 second is the same algorithm in JavaScript, communicating over stdin and stdout.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 import tempfile

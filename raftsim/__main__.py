@@ -1,7 +1,5 @@
 """Run the command-line interface with `python -m raftsim`."""
 
-from __future__ import annotations
-
 import sys
 
 from raftsim.cli.main import main

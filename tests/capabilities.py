@@ -1,7 +1,5 @@
 """Probes for optional features of the machine, so that tests can skip with a reason when one is missing."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 In a new checkout, all workers would otherwise rewrite the same assertions at once, which triples collection's cost.
 """
 
-from __future__ import annotations
-
 import fcntl
 from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path

@@ -3,8 +3,6 @@
 This is also a pytest plugin, which marks the tests that depend on the depth as `scaled`.
 """
 
-from __future__ import annotations
-
 import math
 import os
 

@@ -1,7 +1,5 @@
 """Runs a program with two hash seeds. The outputs differ if the program depends on the order of a set."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

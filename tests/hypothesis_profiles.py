@@ -1,7 +1,5 @@
 """A pytest plugin that configures Hypothesis. Examples come from a fixed seed, except at the `release` depth."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import HealthCheck, settings
 

@@ -1,7 +1,5 @@
 """Finds the other supported Python versions on this machine and runs programs with them."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -4,8 +4,6 @@ Every skip is treated as a missing prerequisite unless its reason comes from `no
 can't drop out of CI because its author forgot to install something.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Generator
 

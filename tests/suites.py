@@ -3,8 +3,6 @@
 Each path is a directory or a file under tests/. A marker such as `integration` still excludes a test in these files.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

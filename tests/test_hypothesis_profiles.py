@@ -1,7 +1,5 @@
 """Property tests are seeded by default, and random at the `release` depth."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The main uses load only what they need. Import contracts can't check that, because they count optional imports."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import subprocess

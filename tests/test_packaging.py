@@ -1,7 +1,5 @@
 """The package's hand-maintained lists cover the manual and the dependencies."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from itertools import chain

@@ -5,8 +5,6 @@ uv chooses versions in the same way, and it can. But uv doesn't know a target's 
 our own files are evaluated here.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

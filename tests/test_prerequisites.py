@@ -1,7 +1,5 @@
 """A missing prerequisite skips a test in a plain run, and fails it in CI."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

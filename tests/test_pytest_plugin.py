@@ -1,7 +1,5 @@
 """Tests the pytest plugin by running another project's tests in a separate process."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -1,7 +1,5 @@
 """The `virtual_cluster` fixture and the `virtual` marker, as used by another project's tests."""
 
-from __future__ import annotations
-
 import runpy
 import sys
 from pathlib import Path

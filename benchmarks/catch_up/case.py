@@ -1,7 +1,5 @@
 """Define the parameters of one catch-up measurement."""
 
-from __future__ import annotations
-
 import base64
 from dataclasses import dataclass
 from math import ceil

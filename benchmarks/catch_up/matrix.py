@@ -1,7 +1,5 @@
 """Run every combination of system, method, bandwidth, and round-trip time, and print the tables."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Predict raftsim's catch-up time by running a case in the simulator, with the same settings as the live servers."""
 
-from __future__ import annotations
-
 from benchmarks.catch_up.case import SNAPSHOT, Case, compaction_policy
 from benchmarks.systems import START_TIMEOUT_S, BenchmarkError
 from raftsim.bughunt.swarm.final_repair import elected

@@ -3,8 +3,6 @@
 As in a local cluster, each server listens on BACKEND_HOST and advertises the same port on 127.0.0.1.
 """
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 import time

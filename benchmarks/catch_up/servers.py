@@ -1,7 +1,5 @@
 """Give raftsim, Nomad, and etcd clusters one interface for the catch-up benchmark."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

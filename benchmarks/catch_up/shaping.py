@@ -3,8 +3,6 @@
 The limit applies between each sender and the relay, so the sender's own socket sees the bottleneck.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 

@@ -3,8 +3,6 @@
 `matrix.py` runs this module in new network and PID namespaces, so the kernel kills the servers when it exits.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time

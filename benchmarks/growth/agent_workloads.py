@@ -3,8 +3,6 @@
 Unless the number of servers is what grows, a cluster has one server, so that replication doesn't dilute the growth.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping

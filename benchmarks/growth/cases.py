@@ -4,8 +4,6 @@ A need follows from the job, never from a measurement. An operation that doesn't
 time, and an operation that handles ten times as much needs ten times as much. Memory may grow with whatever is kept.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Measure the cases, print their growth next to what their jobs need, and fail if any exceeds its limit."""
 
-from __future__ import annotations
-
 import sys
 from argparse import ArgumentTypeError
 from collections.abc import Sequence

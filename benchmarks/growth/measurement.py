@@ -4,8 +4,6 @@ The processes alternate in short time slices until both have been measured for l
 the machine slows both equally, even if one operation takes ten times as long as the other.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Run scenarios on the protocol tier, and the commands that read their traces."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Random runs differ widely in cost, so each workload repeats similar runs. The growth then reflects their number.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 from typing import Final

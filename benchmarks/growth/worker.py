@@ -4,8 +4,6 @@ The arguments are the workload as MODULE:FUNCTION, its size, and the file. The p
 the first operation, and `measurement.py` then decides when it runs.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import os

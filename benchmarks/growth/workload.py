@@ -4,8 +4,6 @@ Only the operations are timed. Whatever a workload does between them, such as st
 operation must raise an exception if it didn't do its job, so that a failure can't look like a low cost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from functools import partial
 

@@ -12,8 +12,6 @@ identifies its disk. `peers_json.py` and `peer_ids.py` recover from quorum loss.
 state machine, which the `replay_*.py` modules also run in other processes for the simulator.
 """
 
-from __future__ import annotations
-
 from raftsim.base.quoting import escaped
 
 

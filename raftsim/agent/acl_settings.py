@@ -1,7 +1,5 @@
 """An agent's ACL settings, and the reset file that lets an operator bootstrap ACLs again."""
 
-from __future__ import annotations
-
 import logging
 from typing import Final
 

@@ -10,8 +10,6 @@ Examples:
         The first address that matches the filters. IPv6 is used only on Linux, and only if a filter selects it.
 """
 
-from __future__ import annotations
-
 import re
 import socket
 from collections.abc import Callable

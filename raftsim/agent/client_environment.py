@@ -1,7 +1,5 @@
 """Environment variables that point clients at a local server instead of a proxy or another cluster."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from typing import Final

@@ -4,8 +4,6 @@ The file outlasts the log. If only the log is wiped, the server searches for its
 addresses. The `settings` key records the settings that led to the decision.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

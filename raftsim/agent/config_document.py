@@ -1,7 +1,5 @@
 """Present the agent's configuration to the operator API."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import Final
 

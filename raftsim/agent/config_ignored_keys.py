@@ -3,8 +3,6 @@
 Listing a block covers all of its keys. A key that isn't listed here or in the schema is an error.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 ENTERPRISE: Final = "it's a Nomad Enterprise feature"

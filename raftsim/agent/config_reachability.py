@@ -1,7 +1,5 @@
 """Detect settings that are valid on their own but would keep other servers from reaching this one."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from difflib import get_close_matches

@@ -3,8 +3,6 @@
 The keys are the same as Nomad's, plus a `raftsim` block for settings that Nomad doesn't have.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Final

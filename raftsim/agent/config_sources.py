@@ -4,8 +4,6 @@ Later sources take precedence. Nomad keys that raftsim doesn't use produce warni
 errors.
 """
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ They all raise ValueError with a message that gives the expected and actual valu
 may be quoted.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """Contact other servers by address and report any errors. Used by both waiting servers and cluster members."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Coroutine

@@ -1,16 +1,12 @@
 """Defer SIGINT, SIGTERM, and SIGHUP until it's safe to shut down cleanly."""
 
-from __future__ import annotations
-
 import signal
 import threading
 from collections.abc import Callable
 from types import FrameType, TracebackType
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from raftsim.base import system
-
-T = TypeVar("T")
 
 
 class Interrupted(BaseException):
@@ -52,7 +48,7 @@ class DeferredSignals:
         if self._pending is not None:
             raise Interrupted
 
-    def during(self, function: Callable[[], T]) -> T:
+    def during[T](self, function: Callable[[], T]) -> T:
         """Call `function` and return its result, allowing a signal to interrupt it.
 
         Python may discard the interruption, so a function that runs indefinitely must also call `check` periodically.

@@ -1,7 +1,5 @@
 """Find free TCP ports and reserve them until a server listens on them."""
 
-from __future__ import annotations
-
 import random
 import socket
 

@@ -3,8 +3,6 @@
 raftsim doesn't gossip, but Nomad operators specify this port in `retry_join` and `server join`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import Final

@@ -6,8 +6,6 @@ A class loaded from a file is wrapped in `Sessions`, so a retried command is app
 used as is, unless it's a `Replicated` object.
 """
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import os

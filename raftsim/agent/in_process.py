@@ -1,7 +1,5 @@
 """Start an agent in another program's event loop, without the process-wide setup that `main.py` does."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any

@@ -4,13 +4,11 @@ Scenarios and drills write this file for servers that run with `-faults`. Operat
 specify a `leadership_log`, which a request can't, because the server writes to that path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import fields, replace
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from raftsim.agent import ConfigError
 from raftsim.agent.formats.document import MAX_FILE_BYTES
@@ -23,8 +21,6 @@ from raftsim.network.leadership_log import LeadershipLog
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.storage.file_system import FileSystem
-
-T = TypeVar("T", Settings, NodeSettings)
 
 
 def read_initial_faults(
@@ -52,7 +48,7 @@ def read_initial_faults(
     return faults, settings, node_settings
 
 
-def _with_overrides(settings: T, overrides: Mapping[str, Any]) -> T:
+def _with_overrides[T: (Settings, NodeSettings)](settings: T, overrides: Mapping[str, Any]) -> T:
     changes = {field.name: overrides[field.name] for field in fields(settings) if field.name in overrides}
     for name, value in changes.items():
         if not isinstance(value, int | float):

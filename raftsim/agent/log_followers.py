@@ -4,8 +4,6 @@ Lines can come from any thread and are queued until the client reads them. Each 
 that don't fit are counted and dropped.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Callable

@@ -5,8 +5,6 @@ A plain text line looks like this:
     2026-11-23T07:00:01.123Z [INFO]  raftsim.raft: entering leader state: term=2
 """
 
-from __future__ import annotations
-
 import json
 import logging
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 They're separate from `config_values.py`, which commands use without loading a state machine.
 """
 
-from __future__ import annotations
-
 from raftsim.agent.config_values import show, text
 from raftsim.agent.import_state_machine import is_machine_name
 from raftsim.machine.scheduler_config import ALGORITHMS

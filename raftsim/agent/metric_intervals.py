@@ -1,7 +1,5 @@
 """Aggregate metrics in ten-second intervals, as Nomad does, and keep running totals since startup."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from math import inf, sqrt

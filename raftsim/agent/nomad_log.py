@@ -1,7 +1,5 @@
 """Log the lines that scripts wait for after they start Nomad, in Nomad's words."""
 
-from __future__ import annotations
-
 import logging
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Combine several server observers into one. An unhandled event costs only a dict lookup."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ These bypass Python's buffered files and logging handlers. The interpreter takes
 write would keep the process alive.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import stat

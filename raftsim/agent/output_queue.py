@@ -1,7 +1,5 @@
 """A bounded queue with a thread that writes to one destination, so that a slow destination blocks nothing else."""
 
-from __future__ import annotations
-
 import threading
 from collections import deque
 from collections.abc import Callable

@@ -4,8 +4,6 @@ A peer receives every token and variable, so ACLs would protect nothing if any p
 may only run alone.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

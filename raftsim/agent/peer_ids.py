@@ -4,8 +4,6 @@ Survivors can't consult each other, so an ID depends only on what they share: th
 members. If they still disagree, they get different histories and reject each other (server/history.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

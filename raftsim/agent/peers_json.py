@@ -8,8 +8,6 @@ Raft protocol (peer_ids.py). `raftsim.server.storage.quorum_recovery` explains h
 and which entries can be lost.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Sends a state machine's factory to the replay processes, even if it's a lambda, a `partial`, or a local class."""
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import os

@@ -4,8 +4,6 @@ The kernel reuses PIDs, so a PID alone could end up referring to a different pro
 time counts from boot and PID files outlive a reboot, so the boot ID is also part of a process's identity.
 """
 
-from __future__ import annotations
-
 import re
 import signal
 import time

@@ -1,7 +1,5 @@
 """The writer for all of an agent process's output: stdout, stderr, and the log file."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import logging

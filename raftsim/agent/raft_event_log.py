@@ -1,7 +1,5 @@
 """Write Raft events, such as role and configuration changes, to the agent's log."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Mapping
 from typing import Any, Final

@@ -3,8 +3,6 @@
 They're kept until another module's state machine is replayed, because a property test replays every example.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import subprocess

@@ -4,8 +4,6 @@ The initial configuration gives a vote to this number, so it has to survive a re
 log that has used that vote, so the file is removed before the server runs as a member.
 """
 
-from __future__ import annotations
-
 import secrets
 
 from raftsim.raft.log import INCARNATIONS

@@ -1,7 +1,5 @@
 """The parts of an agent that a simulation replaces, besides its files and connections."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

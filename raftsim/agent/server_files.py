@@ -1,7 +1,5 @@
 """Filenames and read helpers for the small files in a server's data directory, such as node-id and faults.json."""
 
-from __future__ import annotations
-
 import uuid
 from pathlib import Path
 from typing import Final

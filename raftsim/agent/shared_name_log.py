@@ -1,7 +1,5 @@
 """Warn when another running server has this server's name."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 from typing import Final

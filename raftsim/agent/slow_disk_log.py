@@ -1,7 +1,5 @@
 """Report disk syncs that are too slow for the election timeout, in the agent's log and in its status."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Callable, Mapping

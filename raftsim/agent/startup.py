@@ -8,8 +8,6 @@ a leader, the log determines the membership and the bootstrap settings have no e
 docs/reference/startup.md has a table of the cases.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum

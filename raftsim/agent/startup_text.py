@@ -1,7 +1,5 @@
 """The banner that an agent prints before its log output, in Nomad's format."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

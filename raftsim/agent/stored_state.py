@@ -1,7 +1,5 @@
 """Read and update the parts of a data directory that the startup decision depends on (startup.py)."""
 
-from __future__ import annotations
-
 import errno
 from contextlib import suppress
 from pathlib import Path

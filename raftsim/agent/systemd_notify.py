@@ -4,8 +4,6 @@ The manager specifies a Unix socket in NOTIFY_SOCKET. If that variable isn't set
 otherwise ignored.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import socket

@@ -1,7 +1,5 @@
 """Log the start, progress, and end of each transfer to a follower that is catching up."""
 
-from __future__ import annotations
-
 import logging
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """A placeholder server that runs discovery and handles requests until the cluster is known."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import secrets

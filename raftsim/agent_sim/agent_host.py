@@ -1,7 +1,5 @@
 """A simulated machine that runs the real agent. Everything that the agent gets instead of its live parts is here."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable
 from contextlib import closing
@@ -9,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from random import Random
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from raftsim.agent.agent import Agent
 from raftsim.agent.config import AgentConfig, load, with_open_file_limit
@@ -50,8 +48,6 @@ from raftsim.trace.events import (
     WIPE,
     WRITE,
 )
-
-T = TypeVar("T")
 
 CONFIG_FILE: Final = Path("/agent.json")
 _WAL_SETTINGS: Final = WalSettings(segment_bytes=16 << 10)  # small, so that short runs fill and delete segments
@@ -256,7 +252,7 @@ class AgentHost(Host):
             self._report_halt(process, reason)
             on_failure(reason)
 
-        def new_worker(name: str, work: Callable[[list[T]], None], on_error: Callable[[str], None]) -> DiskWorker[T]:
+        def new_worker[T](name: str, work: Callable[[list[T]], None], on_error: Callable[[str], None]) -> DiskWorker[T]:
             worker = DiskWorker(process, partial(self.disk.schedule, name), work, self._on_disk_work_done, on_error)
             self._workers.append(worker)
             return worker

@@ -1,7 +1,5 @@
 """The standard output of a simulated agent."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable
 from typing import TextIO

@@ -1,7 +1,5 @@
 """What a client program needs to reach the simulated agents."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any

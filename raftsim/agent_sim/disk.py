@@ -1,7 +1,5 @@
 """An agent's disk: its files, the duration of its operations, and its fault primitives."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import inf
 from pathlib import Path

@@ -1,20 +1,15 @@
 """The replacement for a disk thread, which would survive when its simulated process is killed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Generic, TypeVar
 
 from raftsim.agent_sim.process import Process
 from raftsim.server.storage.errors import StorageError
 from raftsim.sim.simulated_files import PowerCut
 
-T = TypeVar("T")
 
-
-class DiskWorker(Generic[T]):
+class DiskWorker[T]:
     """Implements `network.worker_thread.JobQueue`. A batch takes effect when `schedule` calls back.
 
     Like a system call, a batch that has started still completes while the process is paused.

@@ -1,7 +1,5 @@
 """A simulated DNS service that can be slow, fail, or change its records."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable, Sequence

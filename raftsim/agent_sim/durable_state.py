@@ -1,7 +1,5 @@
 """Emits the events that an agent can't: which snapshots are durable, and which unconfirmed writes survived a crash."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A simulated machine with an address and a clock, which runs one process at a time."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field

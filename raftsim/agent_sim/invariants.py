@@ -1,7 +1,5 @@
 """Checks Raft's invariants on agents. They only hold within a history, so each history has separate checkers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.check.all_checkers import INVARIANTS, Checkers

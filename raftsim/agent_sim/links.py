@@ -1,7 +1,5 @@
 """The links between hosts, which decide whether and when a TCP segment arrives. Each link has one direction."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace

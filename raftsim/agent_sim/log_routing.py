@@ -1,7 +1,5 @@
 """Routes log records to the simulated process that's running, because Python's loggers are global."""
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Iterator

@@ -4,15 +4,13 @@ Pausing or killing a process means not running its loop. Canceling its tasks wou
 so would collecting them as garbage. A dead process therefore stays in memory until `dispose` unwinds it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from contextvars import Context
 from random import Random
-from typing import Any, Final, NoReturn, Protocol, TypeVar
+from typing import Any, Final, NoReturn, Protocol
 from weakref import WeakValueDictionary
 
 from raftsim.agent_sim.log_routing import LogRouter
@@ -25,8 +23,6 @@ from raftsim.virtual.call_stacks import call_program
 from raftsim.virtual.cpython_internals import all_transports
 from raftsim.virtual.isolation import refusal, set_simulated
 from raftsim.virtual.stand_ins import Run, switch_to
-
-T = TypeVar("T")
 
 WAKE_S: Final = 0.00002  # the time that the kernel takes to schedule a process
 _UNWIND_TURNS: Final = 100
@@ -95,7 +91,7 @@ class Process:
 
     # Scheduling
 
-    def call(self, function: Callable[[], T]) -> T:
+    def call[T](self, function: Callable[[], T]) -> T:
         """Call `function` with this process's clock, entropy, sockets, and logger."""
         was_alive = self.is_alive
         previous_run = switch_to(self._run)

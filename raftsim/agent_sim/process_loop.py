@@ -1,12 +1,10 @@
 """The event loop of a simulated process, which returns to the simulator whenever it would block."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import Executor
 from contextvars import Context
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from raftsim.agent_sim.process_sockets import ProcessSockets, TcpOption, is_hostname
 from raftsim.network.resolver import Lookup
@@ -14,8 +12,6 @@ from raftsim.sim.server_clock import SimClock
 from raftsim.virtual.cpython_internals import SteppedLoop
 from raftsim.virtual.event_loop import VirtualLoop
 from raftsim.virtual.failure import Failure
-
-T = TypeVar("T")
 
 _ITERATIONS_PER_TURN: Final = 50  # so that a busy process can't stop time
 _EXECUTOR_S: Final = 0.0002
@@ -47,7 +43,7 @@ class ProcessLoop(SteppedLoop, VirtualLoop):
         self._wake()
         return self.call_soon(callback, *args, context=context)
 
-    def run_in_executor(  # type: ignore[override]
+    def run_in_executor[T](  # type: ignore[override]
         self, _executor: Executor | None, func: Callable[..., T], *args: Any
     ) -> asyncio.Future[T]:
         async def run_later() -> T:

@@ -1,7 +1,5 @@
 """A simulated process's sockets, which connect `virtual/sockets.py` to its host's TCP."""
 
-from __future__ import annotations
-
 import errno
 import socket
 from collections.abc import Callable

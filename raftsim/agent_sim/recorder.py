@@ -1,7 +1,5 @@
 """Collects a run's events and output, and computes its digest."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from hashlib import blake2b

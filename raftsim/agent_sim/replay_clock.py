@@ -4,8 +4,6 @@ Simulated servers apply a command within milliseconds of each other, so they agr
 apply it days later, when it restarts.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

@@ -4,8 +4,6 @@ This prevents accidents, such as a module that empties its output directory when
 A file that's only opened for writing is usually a log, so the replay continues with the null device instead.
 """
 
-from __future__ import annotations
-
 import builtins
 import errno
 import io

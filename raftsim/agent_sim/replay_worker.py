@@ -1,7 +1,5 @@
 """The program that `agent/replay_processes.py` starts. It replays histories until its input is closed."""
 
-from __future__ import annotations
-
 import faulthandler
 import pickle
 from io import BufferedReader

@@ -7,8 +7,6 @@ There's no congestion control. A sender retransmits only after a real loss, and 
 On a reliable link, data is also acknowledged without delay, which saves a quarter of a run's events.
 """
 
-from __future__ import annotations
-
 import errno
 from collections import Counter, deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Adapts the events of agents for observers that expect those of `World`, such as a trace writer."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterable
 from dataclasses import replace

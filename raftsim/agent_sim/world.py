@@ -1,7 +1,5 @@
 """Simulate real agents and their clients in virtual time, on one thread and from one seed."""
 
-from __future__ import annotations
-
 import gc
 import json
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -9,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from ipaddress import IPv4Network
 from random import Random
-from typing import Any, Final, Self, TypeVar
+from typing import Any, Final, Self
 
 from raftsim.agent_sim.agent_host import CONFIG_FILE, AgentHost
 from raftsim.agent_sim.client_context import ClientContext
@@ -36,8 +34,6 @@ from raftsim.trace.events import PAUSE, RESUME
 from raftsim.virtual.cpython_internals import as_running_loop, asyncgen_hooks_restored
 from raftsim.virtual.isolation import is_simulated
 from raftsim.virtual.process_patches import collect_earlier_runs, manual_garbage_collection, patched, seeded_random
-
-T = TypeVar("T")
 
 CLIENT: Final = "client"
 _SUBNET: Final = IPv4Network("10.0.0.0/16")
@@ -172,7 +168,7 @@ class AgentWorld:
         context = ClientContext(tuple(map(self.rpc_address, self.names)), self.hosts[name].lookup)
         return self.hosts[name].spawn(lambda _: program(context))
 
-    def call(self, program: Callable[[ClientContext], Awaitable[T]], name: str = CLIENT, within_s: float = 120) -> T:
+    def call[T](self, program: Callable[[ClientContext], Awaitable[T]], name: str = CLIENT, within_s: float = 120) -> T:
         """Run a client process and return its result. Raises TimeoutError if it doesn't finish in time."""
         process = self.spawn(program, name)
         if not self.run_until(process.task.done, within_s):

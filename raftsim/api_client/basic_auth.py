@@ -1,7 +1,5 @@
 """Credentials in addresses, and the headers that carry them."""
 
-from __future__ import annotations
-
 import base64
 
 

@@ -5,8 +5,6 @@ and so on), which may point at a production cluster. To be safe, it only sends w
 themselves as raftsim.
 """
 
-from __future__ import annotations
-
 import base64
 import copy
 import hashlib

@@ -1,7 +1,5 @@
 """Connects `http.client` to a server over TCP, TLS, a Unix socket, or a proxy, with an overall deadline."""
 
-from __future__ import annotations
-
 import os
 import socket
 import ssl

@@ -3,8 +3,6 @@
 A socket's own timeout applies to each operation, so it never expires while a server trickles bytes.
 """
 
-from __future__ import annotations
-
 import socket
 import time
 from io import RawIOBase

@@ -1,7 +1,5 @@
 """Decodes the stream of log frames that `/v1/agent/monitor` sends."""
 
-from __future__ import annotations
-
 import base64
 import json
 import time

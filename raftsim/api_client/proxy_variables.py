@@ -5,8 +5,6 @@ variable names also work. urllib's rules differ: it ignores networks such as 10.
 tokens to a proxy that Nomad's CLI bypasses.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import os
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Parse the responses that list a cluster's Raft members. As in Nomad's client, a missing key gets its zero value."""
 
-from __future__ import annotations
-
 from raftsim.api_client.client import record, records
 from raftsim.http.raft_configuration import RaftServer
 from raftsim.server.result_types import Member

@@ -1,7 +1,5 @@
 """Parses a server address (http://, https://, or unix://) and chooses the TLS context and the proxy for it."""
 
-from __future__ import annotations
-
 from ssl import SSLContext
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit

@@ -1,7 +1,5 @@
 """The TLS options of client commands, and hints about which option fixes a failed handshake."""
 
-from __future__ import annotations
-
 import ssl
 from typing import Final, NamedTuple
 

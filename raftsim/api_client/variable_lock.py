@@ -4,8 +4,6 @@ The client treats the lock as held for one TTL after it sent the last successful
 servers wait twice as long, plus a delay, before they grant the lock to another client.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 import uuid

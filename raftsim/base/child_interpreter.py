@@ -4,8 +4,6 @@ A worker reads requests from its standard input, but responds on a dedicated pip
 output, including a `sitecustomize` module or a `.pth` file before the worker's own code has started.
 """
 
-from __future__ import annotations
-
 import errno
 import json
 import os

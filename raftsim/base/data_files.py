@@ -1,7 +1,5 @@
 """Locate the `scenarios` and `docs` directories that are installed with raftsim."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 

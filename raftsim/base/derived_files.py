@@ -4,8 +4,6 @@ Such a file is only replaced if it starts the way that raftsim's files for the s
 earlier commands, so it also recognizes the files of earlier releases, and files that were moved.
 """
 
-from __future__ import annotations
-
 import errno
 import re
 import zlib

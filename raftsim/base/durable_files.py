@@ -4,8 +4,6 @@ The file has no name while it's written, so a killed process leaves nothing behi
 temporary name. Where the system can't link an unnamed file, the data is copied to that name.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import secrets

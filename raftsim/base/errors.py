@@ -1,7 +1,5 @@
 """User-facing errors that abort a command or reject an action."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final

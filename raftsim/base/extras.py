@@ -4,8 +4,6 @@ raftsim isn't on a package index, so a hint must never ask an installer for `raf
 someone else.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import platform

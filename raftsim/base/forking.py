@@ -4,20 +4,16 @@ A program that embeds a server may fork, as a process pool does. The kernel only
 every process has closed it, so peers wouldn't notice the server's exit, and the server couldn't start again.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from weakref import WeakKeyDictionary
-
-T = TypeVar("T")
 
 _owners: Final[WeakKeyDictionary[Any, Callable[[Any], int]]] = WeakKeyDictionary()
 
 
-def close_in_children(owner: T, descriptor_of: Callable[[T], int]) -> None:
+def close_in_children[T](owner: T, descriptor_of: Callable[[T], int]) -> None:
     """Close `descriptor_of(owner)` in every forked child. The function must return -1 once `owner` is closed."""
     with suppress(TypeError):  # Another event loop's transports may not support weak references.
         _owners[owner] = descriptor_of

@@ -1,7 +1,5 @@
 """Reduces the time that simulations spend in the garbage collector."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """What the synchronous and asyncio clients share to connect to a hostname."""
 
-from __future__ import annotations
-
 import socket
 from typing import Final
 

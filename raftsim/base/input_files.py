@@ -1,7 +1,5 @@
 """Detect an output that would overwrite one of the files that a command or a test reads."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable

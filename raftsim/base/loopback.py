@@ -1,7 +1,5 @@
 """Recognize the ways to spell the address of a server that listens on 127.0.0.1 or ::1."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 from typing import Final

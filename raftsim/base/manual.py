@@ -4,8 +4,6 @@ Each page in docs/ is a topic. HTML comments in a page hold the test setup for i
 them. A page with a `## Rehearse it` section is the guide to the scenarios that the section runs.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Recognize mount points, and remove directories that may be or contain them."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -1,7 +1,5 @@
 """Interprets paths that users type."""
 
-from __future__ import annotations
-
 import os.path
 
 

@@ -1,7 +1,5 @@
 """Formats counts, lists, durations, and sizes for messages."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 

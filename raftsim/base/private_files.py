@@ -1,7 +1,5 @@
 """Create files that only their owner can read."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

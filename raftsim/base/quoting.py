@@ -1,7 +1,5 @@
 """Quote input in messages, so that a value can't flood the output or add lines that look like raftsim's own."""
 
-from __future__ import annotations
-
 from typing import Final
 
 MAX_QUOTED_CHARS: Final = 200

@@ -4,8 +4,6 @@ A secret is recognized by its label, by its own form, or as a UUID in a line abo
 so the patterns spare whatever explains an error, as in `failed to renew token: x509: ...`.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from typing import Final

@@ -1,7 +1,5 @@
 """The names and kinds of a report's files. A command checks them without loading the code that renders a report."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

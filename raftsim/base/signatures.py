@@ -3,8 +3,6 @@
 By default, Python evaluates them, which fails for a name that's only imported under `TYPE_CHECKING`.
 """
 
-from __future__ import annotations
-
 import inspect
 from annotationlib import Format, get_annotations
 from collections.abc import Callable

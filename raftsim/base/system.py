@@ -7,8 +7,6 @@ in `system.SIGKILL`. On Windows, accessing one of these names raises an OSError 
 # mypy: implicit-reexport, no-warn-unreachable
 # ruff: noqa: F401 - other modules use these imports
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

@@ -5,8 +5,6 @@ are included, because their contents often end up on a terminal. raftsim's own s
 contain a random mark, which input can't predict.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

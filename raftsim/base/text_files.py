@@ -1,7 +1,5 @@
 """Decode text files, and detect the lookalike characters that word processors and web pages insert."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

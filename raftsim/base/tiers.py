@@ -1,7 +1,5 @@
 """The tiers of simulation. `protocol` runs servers in a `World`, and `agent` runs whole agents in an `AgentWorld`."""
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 Tier = Literal["protocol", "agent"]

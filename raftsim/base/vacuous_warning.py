@@ -1,7 +1,5 @@
 """Gives a `VacuousTestWarning`, which a plain `-W error` only turns into a failure if the pass is wrong."""
 
-from __future__ import annotations
-
 import sys
 import warnings
 from traceback import walk_stack

@@ -1,7 +1,5 @@
 """A process pool whose workers never outlive the command that started them."""
 
-from __future__ import annotations
-
 import gc
 import os
 import signal

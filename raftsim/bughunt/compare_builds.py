@@ -1,7 +1,5 @@
 """Verifies that a new compiled build produces the same runs as pure Python."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

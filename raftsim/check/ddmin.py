@@ -3,15 +3,10 @@
 See Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def ddmin(items: Sequence[T], fails: Callable[[Sequence[T]], bool]) -> list[T]:
+def ddmin[T](items: Sequence[T], fails: Callable[[Sequence[T]], bool]) -> list[T]:
     """Return a subsequence of `items` that still fails, but passes if any one more item is removed.
 
     The full input must fail. The result is minimal only if `fails` is deterministic. An exception from `fails` aborts
@@ -27,7 +22,7 @@ def ddmin(items: Sequence[T], fails: Callable[[Sequence[T]], bool]) -> list[T]:
     return remaining
 
 
-def _without_parts(remaining: list[T], size: int, fails: Callable[[Sequence[T]], bool]) -> tuple[list[T], bool]:
+def _without_parts[T](remaining: list[T], size: int, fails: Callable[[Sequence[T]], bool]) -> tuple[list[T], bool]:
     """Remove every unneeded chunk of `size` items. Start from the end, because late items are often irrelevant."""
     reduced = False
     end = len(remaining)

@@ -1,7 +1,5 @@
 """The invariant for membership changes: the old and new quorums always overlap."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from raftsim.check.expected_state import LEADER, ExpectedServer, Invariant

@@ -1,7 +1,5 @@
 """The invariant that uncommitted entries, command sizes, and pending requests are bounded."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from dataclasses import dataclass, field
 from math import isinf

@@ -1,7 +1,5 @@
 """The invariant for linearizable reads."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from raftsim.check.expected_state import ExpectedServer, ExpectedState, Invariant

@@ -5,8 +5,6 @@ of the entries' hashes, so one entry can be replaced without knowing the others.
 They don't depend on Python's hash seed, because a plan's simulation can continue in another process.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass, field, fields, is_dataclass

@@ -1,7 +1,5 @@
 """The invariant that no exception escapes a server."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, Final
 
 from raftsim.check.expected_state import ExpectedServer, ExpectedState, Invariant

@@ -1,7 +1,5 @@
 """The record and the exception that report an invariant violation."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Final

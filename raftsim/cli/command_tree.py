@@ -4,8 +4,6 @@ Commands and their error guidance are loaded on demand. They import modules that
 happen before `prepare_process`.
 """
 
-from __future__ import annotations
-
 import builtins
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Chooses between the compiled build and pure Python for this process, and reports the choice in `raftsim version`."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

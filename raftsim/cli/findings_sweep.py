@@ -1,7 +1,5 @@
 """Runs `raftsim test -keep-going`: sweeps the seeds, investigates the failures, and prints the findings."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Reads and analyzes server logs for `explain` and `ui`, with a progress bar."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from typing import Final

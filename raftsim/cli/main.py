@@ -10,8 +10,6 @@ The standard exit codes are listed below. Individual commands may define others.
 - 141 if the reader closed stdout
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import traceback

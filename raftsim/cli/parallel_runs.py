@@ -1,7 +1,5 @@
 """Runs several simulated scenarios in parallel, as in `raftsim run all`."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 

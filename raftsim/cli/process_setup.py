@@ -1,7 +1,5 @@
 """Process-wide choices that are made before a command is imported, and therefore before its options are parsed."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

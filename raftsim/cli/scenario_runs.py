@@ -1,7 +1,5 @@
 """Runs a scenario for `raftsim run`, loading the reports or the mutants only if an option needs them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.scenario.model.scenario_model import Scenario

@@ -1,7 +1,5 @@
 """Turns termination signals into exceptions, so that a command can clean up its processes and directories."""
 
-from __future__ import annotations
-
 import signal
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Runs a swarm plan for `raftsim run`, which loads this module only if an argument is a plan."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Keep output intact when Python's encoding for stdout isn't UTF-8."""
 
-from __future__ import annotations
-
 import codecs
 import io
 import json

@@ -1,7 +1,5 @@
 """The interface through which a client reaches a cluster, either over TCP or through a server in the same process."""
 
-from __future__ import annotations
-
 from typing import Final, Protocol
 
 from raftsim.client.session import ClientSession

@@ -1,7 +1,5 @@
 """The client's exceptions. A failed request raises either `Refused` or `Unknown`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -1,7 +1,5 @@
 """Chooses which server a client talks to, and fails over if that server goes down or loses contact with the leader."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from dataclasses import replace

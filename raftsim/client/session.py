@@ -1,7 +1,5 @@
 """The client side of a session (dissertation 6.3). Commands are numbered so that the cluster can detect duplicates."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from typing import Final

@@ -1,7 +1,5 @@
 """The client's limits and timeouts."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.network.wire.frames import MAX_FRAME_BYTES

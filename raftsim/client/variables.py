@@ -1,7 +1,5 @@
 """The types that the client returns for variables and watch events."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

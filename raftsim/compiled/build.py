@@ -4,8 +4,6 @@ The default build is a single lightly optimized pass. For profile-guided optimiz
 The first build is instrumented and runs a few simulations to collect a profile, which the second build uses.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Adds `mypyc_attr` decorators to classes in the sources that mypyc compiles."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@
 in pure Python.
 """
 
-from __future__ import annotations
-
 import ast
 from typing import Final, NamedTuple
 

@@ -7,8 +7,6 @@ file. The options go to the C compiler. They're passed as arguments because sett
 Python needs.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -3,8 +3,6 @@
 Most new events are due soon, so the search checks the end of the list first.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 # Number of items to check at the end of the list. In a simulation under load, three out of four insertions fall in this

@@ -5,8 +5,6 @@ the fraction of a number that's at least 1 fits in a machine integer. This is th
 White (1990), which generates digits until no other float is as close to them.
 """
 
-from __future__ import annotations
-
 import builtins
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Finds the functions that are worth optimizing, by counting calls in a few short simulations in pure Python."""
 
-from __future__ import annotations
-
 import cProfile
 from pathlib import Path
 from types import CodeType

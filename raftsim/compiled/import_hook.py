@@ -1,7 +1,5 @@
 """Makes the current process import compiled modules instead of their sources."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Lists the modules in the compiled build, and computes the fingerprint that ties a build to its sources."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import sys

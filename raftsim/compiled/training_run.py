@@ -6,8 +6,6 @@ For a profile-guided build, `build.py` runs this in a subprocess on the instrume
 instrumented code writes its execution counts when the process exits.
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Every file includes Python's headers and the declarations of all compiled module
 In addition, the C compiler is told not to optimize cold functions, which are most of the code.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Turn the arguments of `serve` into an agent's configuration and state machine."""
 
-from __future__ import annotations
-
 import os
 import reprlib
 from collections.abc import Iterable, Mapping, Sequence

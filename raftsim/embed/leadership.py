@@ -1,7 +1,5 @@
 """Tells a program when its embedded server gains or loses leadership."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager

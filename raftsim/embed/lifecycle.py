@@ -1,7 +1,5 @@
 """Start and stop an embedded server, and report its failure to the program that embeds it."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

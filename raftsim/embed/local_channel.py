@@ -1,7 +1,5 @@
 """Pass a program's requests directly to its embedded server, so that they need no certificate or token."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

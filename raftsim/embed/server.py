@@ -1,7 +1,5 @@
 """The interface through which a program uses its embedded server."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
@@ -16,7 +14,7 @@ from raftsim.embed.leadership import Leadership
 from raftsim.embed.local_channel import LocalChannel
 from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.raft.roles import VOTER
-from raftsim.replicated.calls import Call, P, R, RemoteMethod
+from raftsim.replicated.calls import Call, RemoteMethod
 from raftsim.server import requests
 from raftsim.server.requests import (
     OK,
@@ -85,14 +83,14 @@ class EmbeddedServer:
         """The highest log index that this server knows to be committed."""
         return self._agent.node.commit_index
 
-    async def call(self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R:
+    async def call[**P, R](self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R:
         """Call a command or query of a `Replicated` class, as in `call(Bank.balance, "alice")`.
 
         Returns the method's result, or raises its declared exception.
         """
         return await self._client.send(Call(method, *args, **kwargs))
 
-    async def send(self, call: Call[R], *, stale: bool = False) -> R:
+    async def send[R](self, call: Call[R], *, stale: bool = False) -> R:
         """Like `call`, but a query can be `stale`."""
         return await self._client.send(call, stale=stale)
 

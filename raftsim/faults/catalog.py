@@ -1,7 +1,5 @@
 """Every fault in `kinds/`. Steps, schemas, menus, and the manual's tables are derived from this catalog."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from inspect import isabstract
 from pkgutil import iter_modules

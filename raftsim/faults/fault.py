@@ -4,18 +4,14 @@ A fault is an immutable value, such as `Pause("n2")`. It acts on a *world* throu
 called its primitives. The simulator, the grader, and live clusters each implement the primitives that they can.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import MISSING, dataclass, fields
 from enum import IntEnum, auto
 from random import Random
-from typing import Any, ClassVar, Generic, Self, TypeVar
+from typing import Any, ClassVar, Self
 
 from raftsim.faults.parameters import Parameter
-
-World_contra = TypeVar("World_contra", contravariant=True)
 
 EffectCount = Callable[[], int]  # how many times a fault has taken effect, or True if effects aren't counted
 Draw = Callable[[Random], tuple[object, ...]]  # returns random values for a fault's parameters
@@ -38,7 +34,7 @@ class Needs(IntEnum):
 
 
 @dataclass(frozen=True)
-class Fault(ABC, Generic[World_contra]):
+class Fault[W](ABC):
     """A fault in a world that has the given primitives. The manual shows the first line of a subclass's docstring.
 
     A class that defines `clear` forms a *family* with its subclasses. The faults in a family can overlap, so `inject`
@@ -79,12 +75,12 @@ class Fault(ABC, Generic[World_contra]):
         """
         return None
 
-    def unmet_precondition(self, _world: World_contra, /) -> str:
+    def unmet_precondition(self, _world: W, /) -> str:
         """Return why the fault can't be injected right now, or "" if it can."""
         return ""
 
     @abstractmethod
-    def inject(self, world: World_contra, earlier: Sequence[Any], /) -> Effect | None:
+    def inject(self, world: W, earlier: Sequence[Any], /) -> Effect | None:
         """Apply the fault. Return None if its effect is certain, or is measured on the links.
 
         Raises ValueError if a parameter doesn't fit the world's current state.
@@ -92,11 +88,11 @@ class Fault(ABC, Generic[World_contra]):
 
     @classmethod
     @abstractmethod
-    def clear(cls, world: World_contra, location: str, remaining: Sequence[Any], /) -> None:
+    def clear(cls, world: W, location: str, remaining: Sequence[Any], /) -> None:
         """Undo the family's faults at a location, except the `remaining` ones. There may be nothing to undo."""
 
     @classmethod
-    def needs_repair(cls, _world: World_contra, _location: str, active: Sequence[Any], /) -> bool:
+    def needs_repair(cls, _world: W, _location: str, active: Sequence[Any], /) -> bool:
         """Return whether `clear` has anything to undo."""
         return bool(active)
 
@@ -139,7 +135,7 @@ class Fault(ABC, Generic[World_contra]):
 
 
 @dataclass(frozen=True)
-class ServerFault(Fault[World_contra]):
+class ServerFault[W](Fault[W]):
     """A fault that targets one server.
 
     With `has_step`, it's a scenario step and a method of `Cluster`. Each of the `draws` is one entry in the swarm's
@@ -165,11 +161,11 @@ class ServerFault(Fault[World_contra]):
 
 
 @dataclass(frozen=True)
-class InstantFault(ServerFault[World_contra]):
+class InstantFault[W](ServerFault[W]):
     """A fault that leaves nothing to clear, so it's never active."""
 
     @classmethod
-    def clear(cls, _world: World_contra, _location: str, _remaining: Sequence[Any], /) -> None:
+    def clear(cls, _world: W, _location: str, _remaining: Sequence[Any], /) -> None:
         """Do nothing."""
 
 

@@ -1,7 +1,5 @@
 """The types of fault parameters. The scenario language has a parser and a schema for each."""
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Network partition shapes. Each shape maps an ordered list of servers to the one-way links to cut."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import permutations
 from typing import Final

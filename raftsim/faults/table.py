@@ -5,17 +5,13 @@ may pause the same server. Clearing a fault therefore removes its row, and then 
 rows describe.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from raftsim.faults.fault import AnyFault, Effect, Fault, InstantFault, ServerFault
 from raftsim.faults.index import FaultIndex
-
-_World = TypeVar("_World")
 
 
 @dataclass(eq=False)
@@ -35,13 +31,13 @@ class Repair:
     location: str
 
 
-class FaultTable(Generic[_World]):
+class FaultTable[World]:
     """The active faults in `world`, oldest first. `observer` is called before each injection and each needed repair.
 
     Each injection runs inside `timer(fault)`, and each repair inside `timer(None)`.
     """
 
-    def __init__(self, world: _World) -> None:
+    def __init__(self, world: World) -> None:
         self.world = world
         self.active: FaultIndex[ActiveFault] = FaultIndex()
         self.observer: Callable[[AnyFault | Repair], None] | None = None
@@ -56,7 +52,7 @@ class FaultTable(Generic[_World]):
         """Return the rows for a class and its subclasses, on one server or everywhere."""
         return self.active.of(kind, location)
 
-    def inject(self, fault: Fault[_World]) -> ActiveFault:
+    def inject(self, fault: Fault[World]) -> ActiveFault:
         """Inject a fault whose precondition holds. Raises ValueError if a parameter doesn't fit the world's state."""
         if self.observer is not None:
             self.observer(fault)
@@ -67,11 +63,11 @@ class FaultTable(Generic[_World]):
             self.active.append(row)
         return row
 
-    def try_inject(self, fault: Fault[_World]) -> ActiveFault | None:
+    def try_inject(self, fault: Fault[World]) -> ActiveFault | None:
         """Inject a fault, or return None if its precondition doesn't hold."""
         return None if fault.unmet_precondition(self.world) else self.inject(fault)
 
-    def inject_untracked(self, fault: Fault[_World]) -> None:
+    def inject_untracked(self, fault: Fault[World]) -> None:
         """Inject a fault that expires or is never cleared, so that its rows don't pile up in a long run."""
         self.forget([self.inject(fault)])
 
@@ -82,10 +78,10 @@ class FaultTable(Generic[_World]):
             with self.timer(None):
                 family.clear(self.world, location, self._faults(family, location))
 
-    def needs_repair(self, kind: type[Fault[_World]], location: str = "") -> bool:
+    def needs_repair(self, kind: type[Fault[World]], location: str = "") -> bool:
         return kind.needs_repair(self.world, location, self._faults(kind.family, location))
 
-    def repair(self, kind: type[Fault[_World]], location: str = "") -> bool:
+    def repair(self, kind: type[Fault[World]], location: str = "") -> bool:
         """Clear all the faults in a class's family at one location, and return whether that was necessary.
 
         This also undoes damage that has no row. For example, it restarts a server that exited on its own.

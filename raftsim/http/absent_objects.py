@@ -1,7 +1,5 @@
 """Describe the Nomad objects that raftsim doesn't support, such as jobs, and how the API and CLI respond to them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple

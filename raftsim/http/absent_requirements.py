@@ -3,8 +3,6 @@
 Only reads are listed. A request that always fails, such as a write, gets its error before the token is checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

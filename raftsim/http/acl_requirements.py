@@ -1,7 +1,5 @@
 """Define the permissions that endpoints require of an ACL token. `routes.py` assigns a requirement to each route."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final

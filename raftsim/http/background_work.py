@@ -4,12 +4,10 @@ At most MAX_TRANSFERS tasks hold a file at a time, not counting canceled tasks. 
 nothing behind. A canceled task doesn't exit until its thread has finished.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing, contextmanager, suppress
-from typing import Any, BinaryIO, Final, TypeVar
+from typing import Any, BinaryIO, Final
 
 from raftsim.http.errors import HttpError
 from raftsim.http.server_interface import AgentView
@@ -17,8 +15,6 @@ from raftsim.network.event_loop import first_result
 from raftsim.network.time_slices import TimeSlices
 from raftsim.server.requests import Outcome, Request
 from raftsim.server.storage.file_system import FileSystem
-
-T = TypeVar("T")
 
 MAX_TRANSFERS: Final = 4
 # Time that a transfer can wait on its client before it may be canceled to make room for a new transfer.
@@ -84,11 +80,11 @@ class BackgroundWork:
         self._agent.client_request(request, on_outcome)
         return await outcome
 
-    async def computed(self, work: Generator[None, None, T]) -> T:
+    async def computed[T](self, work: Generator[None, None, T]) -> T:
         """Run a generator on the event loop in time slices, and return its result."""
         return await self._time_slices.run(work)
 
-    async def in_thread(self, function: Callable[..., T], *args: Any) -> T:
+    async def in_thread[T](self, function: Callable[..., T], *args: Any) -> T:
         """Call `function` in a worker thread. If this task is canceled, wait for the call to finish before exiting."""
         future = asyncio.get_running_loop().run_in_executor(None, function, *args)
         try:
@@ -99,7 +95,7 @@ class BackgroundWork:
                     await asyncio.wait([future])
             raise
 
-    async def in_slices(self, work: Generator[None, None, T]) -> T:
+    async def in_slices[T](self, work: Generator[None, None, T]) -> T:
         """Run a generator in worker threads, one slice at a time, and return its result.
 
         Cancellation takes effect after at most one slice.
@@ -111,7 +107,7 @@ class BackgroundWork:
         return result
 
 
-def _slice(work: Generator[None, None, T]) -> tuple[T] | None:
+def _slice[T](work: Generator[None, None, T]) -> tuple[T] | None:
     try:
         next(work)
     except StopIteration as stop:

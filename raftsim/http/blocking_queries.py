@@ -1,7 +1,5 @@
 """Turn the `index` and `wait` parameters into a blocking query, which waits for a change."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.http.authorization import secret_digest

@@ -1,7 +1,5 @@
 """Compress response bodies based on Accept-Encoding, following Nomad's rules, which are simpler than RFC 9110's."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Exceptions that handlers raise to respond with an error status and a plain-text message."""
 
-from __future__ import annotations
-
 
 class HttpError(Exception):
     """An error response with a status code and plain-text body. If `closes` is true, the connection is then closed."""

@@ -1,7 +1,5 @@
 """Format and parse quoted strings, durations, integers, and booleans like Go, including its error messages."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

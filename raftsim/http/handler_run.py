@@ -1,12 +1,9 @@
 """Run a handler and its node requests as callbacks, which cost less than waking the request's task for each step."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Generic, TypeVar
 
 from raftsim.http.client_connection import ClientConnection
 from raftsim.http.node_requests import render_outcome
@@ -14,8 +11,6 @@ from raftsim.http.request_response import Computation, HandlerResult, NodeReques
 from raftsim.http.server_interface import AgentView
 from raftsim.network.turn_budget import TurnBudget
 from raftsim.server.requests import Outcome, Request
-
-T = TypeVar("T")
 
 
 @dataclass(slots=True)
@@ -25,7 +20,7 @@ class Resume:
     handler: Callable[[], HandlerResult]
 
 
-class HandlerRun(Generic[T]):
+class HandlerRun[T]:
     """Alternates between a handler and the node, until the handler returns a response or needs a Computation.
 
     Creating a run starts it. `handler` starts or resumes the request's handler, whose last result is converted by

@@ -1,7 +1,5 @@
 """Serve the operator API on a TCP port using aiohttp, and enforce connection limits."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import Counter

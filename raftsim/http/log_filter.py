@@ -1,7 +1,5 @@
 """Keep aiohttp from logging malformed client requests as server errors."""
 
-from __future__ import annotations
-
 import logging
 
 from aiohttp.http import HttpProcessingError

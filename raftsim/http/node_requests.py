@@ -1,11 +1,9 @@
 """Support handlers written as generators, which query the Raft node with `outcome = yield request`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
 from functools import partial, wraps
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from raftsim.http.errors import HttpError
 from raftsim.http.outcome_errors import failure_response
@@ -13,8 +11,6 @@ from raftsim.http.request_response import Computation, HandlerResult, NodeReques
 from raftsim.machine.base import Slices
 from raftsim.server import requests
 from raftsim.server.requests import OK, Outcome, Request, Returns
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +44,7 @@ def node_handler(handler: Callable[..., Steps]) -> Callable[..., HandlerResult]:
     return start
 
 
-def result_of(request: Returns[T]) -> Generator[Request, Outcome, T]:
+def result_of[T](request: Returns[T]) -> Generator[Request, Outcome, T]:
     """Send a request and return its typed value, as in `status = yield from result_of(ReadStatus())`.
 
     If the request fails, the handler isn't resumed, and the client gets an error response.
@@ -56,7 +52,7 @@ def result_of(request: Returns[T]) -> Generator[Request, Outcome, T]:
     return request.value_of((yield cast("Request", request)))
 
 
-def computed(work: Slices[T]) -> Generator[Computation, Outcome, T]:
+def computed[T](work: Slices[T]) -> Generator[Computation, Outcome, T]:
     """Return the result of slow work without blocking other requests, as in `value = yield from computed(work)`.
 
     The first slice runs immediately, because most work needs no more. Call this only after the handler's last stale or
@@ -72,7 +68,7 @@ def computed(work: Slices[T]) -> Generator[Computation, Outcome, T]:
     return cast("T", result)
 
 
-def _result_or_error(work: Slices[T]) -> Slices[T | HttpError]:
+def _result_or_error[T](work: Slices[T]) -> Slices[T | HttpError]:
     """Return an error instead of raising it, so that it reaches the handler and the wrappers around it."""
     try:
         return (yield from work)

@@ -4,8 +4,6 @@ Python writes a development version as `0.3.0.dev1`. Nomad and its clients parse
 which rejects that as malformed, so the HTTP API reports `0.3.0-dev.1` instead. Both forms sort the same way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 

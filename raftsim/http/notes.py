@@ -3,8 +3,6 @@
 The body stays the same as Nomad's, and Nomad's clients ignore the header.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 NOTE: Final = "X-Raftsim-Note"

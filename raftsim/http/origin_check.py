@@ -8,8 +8,6 @@ Other programs don't send `Origin`, and they set `Host` to whatever name their u
 server on another machine, so an unknown name only reveals a page on a loopback listener, or if a browser sent it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from functools import lru_cache
 from ipaddress import ip_address

@@ -5,8 +5,6 @@ connection to that server failed. The `X-Raft-Outcome` header is either `refused
 `unknown`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 

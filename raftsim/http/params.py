@@ -3,8 +3,6 @@
 This covers the HTTP method, `region`, `namespace`, `cas`, and read parameters such as `stale` and `per_page`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -3,8 +3,6 @@
 Escapes that decode to invalid UTF-8 are replaced with U+FFFD, so the results are always safe to store, send, and print.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Send a forwarded request to a server in another region, and relay its response."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import AsyncGenerator, Mapping
 from contextlib import AsyncExitStack

@@ -6,8 +6,6 @@ servers disagree about which region they're in.
 The server that a browser contacts decides which sites may use it, so the other region never sees the page's origin.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.http.cors import allow_headers, is_preflight

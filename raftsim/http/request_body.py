@@ -1,7 +1,5 @@
 """Read an HTTP request body, limiting its size and how long it can take to arrive."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

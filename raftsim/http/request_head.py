@@ -1,7 +1,5 @@
 """Check a request's line and headers before its body is read."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Map each path to its handler, using the same matching rules as Go's ServeMux."""
 
-from __future__ import annotations
-
 from html import escape
 from typing import Final, NamedTuple
 from urllib.parse import quote

@@ -1,7 +1,5 @@
 """Turn off aiohttp's automatic retry. Every client session that can send a write must use this middleware."""
 
-from __future__ import annotations
-
 import aiohttp
 
 

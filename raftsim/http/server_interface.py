@@ -1,7 +1,5 @@
 """Interfaces between the operator API and the server behind it. Both live and simulated agents implement them."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Callable, Collection, Mapping
 from dataclasses import dataclass
 from ssl import SSLContext

@@ -1,7 +1,5 @@
 """`raftsim judge`: opens a file, and checks it as either a trace or a history from another tool."""
 
-from __future__ import annotations
-
 import gzip
 import re
 import zlib

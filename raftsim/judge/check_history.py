@@ -1,7 +1,5 @@
 """Check a history from another tool for linearizability."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Check the Raft invariants and the client history in a trace."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from math import inf

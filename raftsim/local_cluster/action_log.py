@@ -1,7 +1,5 @@
 """The log of actions on a cluster's nodes, such as start, stop, and kill. Each action is one line of JSON."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import suppress

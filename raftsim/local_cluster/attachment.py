@@ -1,7 +1,5 @@
 """Keep a screen in step with a cluster that other processes also change, stop, or destroy."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Self
 

@@ -1,7 +1,5 @@
 """Wait until a restarted server counts toward the quorum again."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.agent.process import poll_until

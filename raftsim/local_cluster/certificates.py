@@ -3,8 +3,6 @@
 DIRECTORY/tls/ contains nomad-agent-ca.pem, global-server-nomad.pem, global-cli-nomad.pem, and their keys.
 """
 
-from __future__ import annotations
-
 import ssl
 from pathlib import Path
 from typing import Any, Final

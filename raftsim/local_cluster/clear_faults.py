@@ -1,7 +1,5 @@
 """Clear every injected fault in a local cluster, for `cluster heal -all` and `cluster recover`."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 

@@ -15,8 +15,6 @@
 All state lives in these files, so any process can open the directory and act on the nodes.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import secrets

@@ -3,8 +3,6 @@
 Changes are reported in the format of a `fault` event (see trace/events.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final

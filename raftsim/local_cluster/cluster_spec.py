@@ -1,7 +1,5 @@
 """A cluster's plan: the names, IDs, ports, and directories of its nodes, as stored in `cluster.json`."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

@@ -1,7 +1,5 @@
 """Query the status of a cluster's nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass

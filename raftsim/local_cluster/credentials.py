@@ -5,8 +5,6 @@ started the cluster can read. The servers' configuration contains only its hash.
 leader, and it isn't affected by changes to the ACL tokens.
 """
 
-from __future__ import annotations
-
 import ssl
 from dataclasses import dataclass
 from http.client import HTTPConnection, HTTPSConnection

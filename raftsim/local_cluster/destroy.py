@@ -1,7 +1,5 @@
 """Stop and delete a cluster without relying on its files, any of which may be missing or corrupt."""
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -1,7 +1,5 @@
 """Read the logs of all of a local cluster's servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

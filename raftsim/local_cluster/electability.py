@@ -1,7 +1,5 @@
 """Decide who can win an election, from the servers' logs. This module does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 

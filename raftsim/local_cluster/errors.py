@@ -1,7 +1,5 @@
 """The errors that local clusters raise."""
 
-from __future__ import annotations
-
 
 class ClusterError(Exception):
     """An action on a cluster failed. The message is a single line meant for the user."""

@@ -1,7 +1,5 @@
 """List a local cluster's faults in the scenario language's words, whichever tool injected them."""
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Make the servers of a local cluster with ACLs authenticate each other, whichever release created the cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Read a local cluster's history from its action log and its servers' logs."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping

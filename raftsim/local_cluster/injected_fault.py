@@ -1,7 +1,5 @@
 """Defines `InjectedFault`, which `cluster status`, `why`, the dashboard, and the web UI show. It does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Group the faults on individual links into the faults that a user would name, such as an isolated server."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import permutations

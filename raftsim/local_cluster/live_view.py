@@ -3,8 +3,6 @@
 DIRECTORY/live-view has two lines: the read-only URL of an attached web UI, or nothing, and the cluster's name.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A local cluster's fault table, with the process primitives of the faults in raftsim/faults."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

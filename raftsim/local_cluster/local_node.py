@@ -5,8 +5,6 @@ DIRECTORY/agent.log     the output from every run
 DIRECTORY/pid           the process ID
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

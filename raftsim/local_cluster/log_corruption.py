@@ -3,8 +3,6 @@
 The server may overwrite or delete a corrupt byte. So a flip only counts while the bytes around it are unchanged.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from pathlib import Path

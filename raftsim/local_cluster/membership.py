@@ -1,7 +1,5 @@
 """Determine each server's membership from one round of statuses."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 

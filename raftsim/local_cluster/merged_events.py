@@ -1,7 +1,5 @@
 """Merge the events from all servers in a local cluster into one live trace, and keep the last few minutes of it."""
 
-from __future__ import annotations
-
 import json
 import secrets
 import threading

@@ -4,8 +4,6 @@ Faults are the sections of a request to /v1/raftsim/fault, plus `blocked`, the p
 reads faults.json when it starts. A paused server's changes wait in DIRECTORY/pending-faults.json until it's resumed.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Detect port conflicts before a cluster starts, and explain the ones that prevent it from starting."""
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

@@ -1,7 +1,5 @@
 """A node that runs another product's server and presents it to raftsim as if it were a raftsim server."""
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -16,7 +14,7 @@ from functools import cache
 from http.client import HTTPException
 from math import ceil
 from pathlib import Path
-from typing import Any, ClassVar, Final, NamedTuple, TypeVar, cast
+from typing import Any, ClassVar, Final, NamedTuple, cast
 
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
@@ -31,7 +29,6 @@ from raftsim.network.addresses import LOOPBACK
 from raftsim.raft.roles import CANDIDATE, LEADER, PRE_CANDIDATE
 from raftsim.server.status_types import ServerStatus
 
-T = TypeVar("T")
 Response = tuple[int, bytes]  # a response's status and body
 
 FAILURES: Final = (OSError, HTTPException, ValueError, LookupError, TypeError)  # a missing or unexpected response
@@ -393,7 +390,7 @@ class ProductNode(ClusterNode, ABC):
         status, content = self.request(method, path, body, timeout_s)
         return None if status == none else decoded(status, content)
 
-    def retry(self, function: Callable[[], T], failure: str, within_s: float = PATIENCE_S) -> T:
+    def retry[T](self, function: Callable[[], T], failure: str, within_s: float = PATIENCE_S) -> T:
         """Call `function` until it stops raising FAILURES. Raises ClusterError on timeout or if the server exits.
 
         A failed request may still have taken effect, so `function` must be idempotent.

@@ -4,8 +4,6 @@ peers.json erases the old membership, so the journal remembers it. It doesn't re
 happen to the servers before the recovery continues.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping
 from dataclasses import asdict, dataclass

@@ -5,8 +5,6 @@ relay identifies a connection's sender as the process that owns the source port,
 source port alone. While a link is cut, TCP data is held back, since TCP would retransmit it, and UDP is dropped.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

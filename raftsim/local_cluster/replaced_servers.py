@@ -1,7 +1,5 @@
 """Find the servers that have been replaced, so that starting the cluster doesn't bring them back."""
 
-from __future__ import annotations
-
 from raftsim.agent.process import DEAD
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError

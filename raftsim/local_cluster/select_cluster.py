@@ -1,7 +1,5 @@
 """Choose the cluster that a command acts on."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import Enum, auto
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Find the local clusters that the shell's address variables point to."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Find what kept a local server from starting, so that a repair can remove it."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

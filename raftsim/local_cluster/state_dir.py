@@ -4,8 +4,6 @@ RAFTSIM_HOME defaults to `$XDG_STATE_HOME/raftsim`, or else to `~/.local/state/r
 XDG_STATE_HOME, so existing clusters are also found in the second location.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Compare successive statuses and report each change to a cluster's processes, links, roles, and members."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Find the ID of the earlier cluster whose data a new local cluster inherits."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

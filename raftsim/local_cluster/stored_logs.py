@@ -1,7 +1,5 @@
 """Summarize the logs on the servers' disks. Unlike a status, this also works for a server that's down."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path

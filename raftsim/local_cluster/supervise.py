@@ -1,7 +1,5 @@
 """Watch a cluster in the foreground, as `raftsim demo -plain` does."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Callable, Sequence

@@ -8,8 +8,6 @@ those commands, and servers keep proposing them until every member supports the 
 (server/rolling_upgrades.py).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import astuple

@@ -4,8 +4,6 @@ The HTTP API checks every request against this state. State machines don't have 
 check its expiration time. The leader removes expired tokens (server/token_expiry.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain

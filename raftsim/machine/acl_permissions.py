@@ -15,8 +15,6 @@ was meant to.
 Through its roles, a token can have a million rules, so the checks that read them run in time slices.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from hashlib import sha256

@@ -13,8 +13,6 @@ A new policy must also be valid in Nomad (see Nomad's acl/policy.go), including 
 raftsim. Stored policies are never revalidated, because 0.1.0 was more permissive (see acl_permissions.py).
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

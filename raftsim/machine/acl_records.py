@@ -8,22 +8,17 @@ comes after the last frame.
 Equal states produce identical bytes. If the ACL state has never changed, there are no frames.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import astuple, dataclass, field
 from itertools import chain
-from typing import Any, Final, TypedDict, TypeVar
+from typing import Any, Final, TypedDict
 
 import msgpack
 
 from raftsim.machine.acl_policy import Rules, is_rules
 from raftsim.machine.base import Slices, take_bytes
 from raftsim.machine.record_reader import RecordReader
-
-S = TypeVar("S")
-T = TypeVar("T")
 
 SLICE: Final = 256  # records per slice
 POLICY_SLICE: Final = 8  # A policy can be hundreds of times as large as a token.
@@ -261,7 +256,7 @@ class _TableBuilder:
         return self._table
 
 
-def _insert(records: dict[str, T], key: str, record: T, slice_size: int) -> Slices[None]:
+def _insert[T](records: dict[str, T], key: str, record: T, slice_size: int) -> Slices[None]:
     if key in records:
         raise ValueError("invalid ACL state: duplicate policy name or token accessor")
     if records and len(records) % slice_size == 0:
@@ -291,7 +286,7 @@ def _token(row: Any) -> Token:
     return Token(*row)
 
 
-def in_slices(make: Callable[[S], T], values: Sequence[S], size: int = SLICE) -> Slices[list[T]]:
+def in_slices[S, T](make: Callable[[S], T], values: Sequence[S], size: int = SLICE) -> Slices[list[T]]:
     """Call `make` on each value, working in slices of `size` values, and return the results."""
     results = []
     for first in range(0, len(values), size):

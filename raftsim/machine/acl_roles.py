@@ -6,8 +6,6 @@ run in the same cluster. A token refers to a role in the same way as to a policy
 On a 0.1.0 server, a token's roles don't grant it any permissions.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

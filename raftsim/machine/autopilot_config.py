@@ -1,7 +1,5 @@
 """The autopilot configuration, stored as replicated state."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -9,8 +9,6 @@
 | anything else              | The server stops, because its state may differ from other servers. |
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from copy import deepcopy

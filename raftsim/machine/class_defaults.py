@@ -3,8 +3,6 @@
 See server/initial_state.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

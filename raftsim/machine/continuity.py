@@ -14,8 +14,6 @@ snapshots start with a header, which also stops that release. Archives never hav
 records the index with the offset already added.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Any, Final

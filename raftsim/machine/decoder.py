@@ -5,8 +5,6 @@ reads any items. So `decode` only accepts up to MAX_VALUES values. Each value ta
 traffic is too short to need counting.
 """
 
-from __future__ import annotations
-
 from io import BytesIO
 from typing import Any, Final, NoReturn
 

@@ -1,7 +1,5 @@
 """Describes how two copies of a custom state machine differ."""
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Callable

@@ -8,8 +8,6 @@ The available Python libraries parse HCL 2, which doesn't allow quoted keys, com
 its own line. Their first call also takes several seconds, and a leader that blocks for that long gets deposed.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The lock that a variable has after a restore, given the leases of the cluster and the archive."""
 
-from __future__ import annotations
-
 from raftsim.machine.base import Lease
 
 

@@ -5,8 +5,6 @@ owner gets a higher fencing token, so a resource that tracks the highest token i
 earlier owners.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any, Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """A faster alternative to `msgpack.packb`, which creates a new Packer for every value."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The interfaces through which servers and the simulator use a plain class, without importing `raftsim.replicated`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 

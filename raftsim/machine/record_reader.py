@@ -5,8 +5,6 @@ bytes of objects. So a record is only decoded once it's known to be complete and
 before you read the next one, or invalid records can add up to the same amount of memory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from io import BytesIO

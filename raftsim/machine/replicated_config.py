@@ -8,13 +8,11 @@ the first log entry had set them. It therefore doesn't need a log entry or any s
 through ordinary commands, queries, and snapshots, so the protocol doesn't need a new kind of entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, nullcontext
 from dataclasses import asdict, astuple, replace
 from itertools import chain
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 import msgpack
 
@@ -24,13 +22,12 @@ from raftsim.machine.base import InvalidRequest, Machine, Slices, take_bytes
 from raftsim.machine.variable_records import MAX_INT64, MAX_UINT64, is_whole
 
 # A frozen dataclass with create_index and modify_index, the log indexes at which it was created and last modified.
-C = TypeVar("C", bound=Any)
 
 INDEX: Final = "index"
 _LENGTH_BYTES: Final = 2
 
 
-class ReplicatedConfig(Generic[C]):
+class ReplicatedConfig[C: Any]:
     """A `Machine` that adds one configuration to an inner state machine. `config` is the current configuration.
 
     For a configuration command, `apply` returns {"applied": bool, "index": the resulting `modify_index`}. The query
@@ -89,7 +86,7 @@ class ReplicatedConfig(Generic[C]):
             self.config = self._kind.default
 
 
-class ConfigKind(Generic[C]):
+class ConfigKind[C: Any]:
     """Describes one kind of configuration. Queries refer to it by `name`.
 
     `signed` lists the numeric fields that may be negative. `choices` lists the values allowed in string fields.

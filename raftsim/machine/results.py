@@ -1,7 +1,5 @@
 """Checks that a custom state machine's result can be sent to a client."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import msgpack

@@ -7,8 +7,6 @@ Nomad records which key encrypted each variable, and won't delete a key that's i
 key was active and compares that period with the variables' modify times. Unlike indexes, those survive a restore.
 """
 
-from __future__ import annotations
-
 import json
 from bisect import bisect_left
 from collections.abc import Sequence

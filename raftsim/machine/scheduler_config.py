@@ -1,7 +1,5 @@
 """Nomad's scheduler configuration, stored as replicated state. It has no effect, because raftsim has no schedulers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -8,8 +8,6 @@ Earlier releases require that a session's ID is at most the index of its last us
 such index is stored with _USED_FLAG added, so that those releases can still restore an archive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, Final

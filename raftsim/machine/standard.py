@@ -1,7 +1,5 @@
 """The default state machine for live and simulated servers."""
 
-from __future__ import annotations
-
 from raftsim.machine.base import Machine
 from raftsim.machine.sessions import Sessions
 from raftsim.machine.variables import Variables

@@ -1,7 +1,5 @@
 """Describes an exception from a custom state machine in terms of the user's code."""
 
-from __future__ import annotations
-
 import sys
 from traceback import walk_tb
 from types import CodeType

@@ -1,7 +1,5 @@
 """Counts the values in MessagePack data without decoding it."""
 
-from __future__ import annotations
-
 from typing import Final
 
 # This many values take about 25 MiB at worst, and counting them takes a fraction of an election timeout.

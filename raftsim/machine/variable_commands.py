@@ -16,8 +16,6 @@ A command is one of these MessagePack tuples:
 The proposer includes the time in the command, because state machines don't have a clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, Final

@@ -6,8 +6,6 @@ variable has one extra field, which holds the lock as a tuple. Format 1 doesn't 
 identical bytes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import astuple, dataclass
 from typing import Any, Final

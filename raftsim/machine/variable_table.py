@@ -6,19 +6,15 @@ hundred references for 100,000 variables. Anything that a reader computes from a
 block, so the block caches it for other readers.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterator, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from raftsim.machine.base import Slices
 from raftsim.machine.variable_records import Key, Variable
 from raftsim.machine.variable_types import VariableData
 from raftsim.machine.variable_validation import ANY_NAMESPACE
 from raftsim.machine.watches import Watches
-
-T = TypeVar("T")
 
 BLOCK: Final = 256  # maximum variables per block
 MAX_CACHED_RESULTS: Final = 4  # cached results per block; the oldest is evicted first
@@ -198,7 +194,7 @@ class Part:
         """Return the value that `keep` cached for this part of the block under `key`, or None."""
         return self._block.results.get((self._first, self._end, key))
 
-    def keep(self, key: object, result: T) -> T:
+    def keep[T](self, key: object, result: T) -> T:
         """Cache a result computed from the metadata, and return it."""
         results = self._block.results
         if len(results) >= MAX_CACHED_RESULTS:

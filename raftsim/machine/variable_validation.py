@@ -1,7 +1,5 @@
 """Validate variable names and sizes, using the operator API's error messages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Final

@@ -10,8 +10,6 @@ variable also reads SHARED_INDEX, which the server omits for queries that don't 
 The index of a token's access is the one exception. It rises with every policy, but only the token's own wake it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

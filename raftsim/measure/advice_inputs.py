@@ -3,8 +3,6 @@
 Latencies are either parsed from command-line options or measured on a running cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from math import exp, log

@@ -1,7 +1,5 @@
 """Query the leader of a running cluster for the latencies it has measured."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from typing import Final, cast

@@ -4,8 +4,6 @@ Both clusters use the same network, disk, and client settings. Live processes al
 doesn't model. That's negligible next to message delays of a few milliseconds, but it matters a lot on a busy machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Run a scenario on a product's live servers and on a simulated model of them, and summarize each run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

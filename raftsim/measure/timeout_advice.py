@@ -5,8 +5,6 @@ quickly, but they cause more split votes and make a brief server or network paus
 have the opposite tradeoff.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from concurrent.futures import Executor

@@ -4,8 +4,6 @@ asyncio's own servers accept a whole backlog before a protocol can check any lim
 failed `accept`. Here, connections wait in the kernel's backlog until there's a file for them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import logging

@@ -1,7 +1,5 @@
 """Parses, validates, and formats the `host:port` addresses used in files, options, requests, and messages."""
 
-from __future__ import annotations
-
 import re
 from ipaddress import AddressValueError, IPv4Address, IPv6Address
 from typing import Final

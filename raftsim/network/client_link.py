@@ -5,8 +5,6 @@ end of each event loop iteration. If a client has too many pending requests, the
 applies backpressure.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """The node's clock, driven by the event loop, and a variant that can be skewed to inject clock faults."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time  # Import the module rather than its functions, because `thread_time` doesn't exist in a browser.

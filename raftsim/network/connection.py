@@ -3,8 +3,6 @@
 A connection knows nothing about Raft. If it receives bytes that it can't decode, only that connection is closed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

@@ -3,8 +3,6 @@
 Without a limit, anyone who can open connections could fill the disk with log lines.
 """
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Callable

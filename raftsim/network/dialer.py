@@ -1,7 +1,5 @@
 """Opens the outbound TCP connections of a server or client."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator

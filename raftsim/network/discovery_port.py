@@ -3,8 +3,6 @@
 The protocol is described in `server/discovery.py`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

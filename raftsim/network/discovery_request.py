@@ -1,7 +1,5 @@
 """Sends one discovery request to the RPC port of a server that isn't a peer, and returns the response."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from typing import Final

@@ -1,7 +1,5 @@
 """Disk faults for a live server: real files that can be made to stall, run out of space, or return errors."""
 
-from __future__ import annotations
-
 import errno
 import os
 import time

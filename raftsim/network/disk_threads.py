@@ -9,8 +9,6 @@ there's no space for it. Otherwise, servers with identical disks would all halt 
 aren't essential either, so storing them is retried.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Iterator

@@ -1,14 +1,10 @@
 """Creates a server's event loop, using uvloop if it's installed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from raftsim.server.requests import Outcome
-
-T = TypeVar("T")
 
 
 def loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
@@ -21,7 +17,7 @@ def loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
     return factory
 
 
-def run(main: Coroutine[Any, Any, T]) -> T:
+def run[T](main: Coroutine[Any, Any, T]) -> T:
     """Run `main` to completion, like `asyncio.run`."""
     with asyncio.Runner(loop_factory=loop_factory()) as runner:
         return runner.run(main)

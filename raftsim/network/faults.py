@@ -5,8 +5,6 @@ API or from faults.json. Each section in a request replaces that section's previ
 which is shared by all processes on a machine, so a server can be restarted with the same faults.
 """
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Callable, Mapping
 from functools import partial

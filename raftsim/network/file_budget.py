@@ -5,8 +5,6 @@ covers outbound peer links and DNS lookups. Each kind of connection is guarantee
 grow into whatever the other kinds aren't using.
 """
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -6,8 +6,6 @@ Instead, this server queries the previous process at its address. If that proces
 it has exited, nothing responds with that server ID.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from dataclasses import dataclass

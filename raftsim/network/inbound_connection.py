@@ -5,8 +5,6 @@ accepted in three steps: it sends a Hello, it proves that it has the cluster key
 process is running as the same server.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable

@@ -5,8 +5,6 @@ killed. It's never synced, and only grows with each election and each outage. Ti
 shared by all processes on a machine.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

@@ -1,7 +1,5 @@
 """Limits and timeouts for peer, client, and HTTP API connections."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.network.wire.frames import MAX_FRAME_BYTES

@@ -8,8 +8,6 @@ A roster is only sent once on each connection, because TCP either retransmits it
 roster that a cut dropped goes ahead of the link's next message after the cut.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

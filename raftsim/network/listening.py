@@ -1,7 +1,5 @@
 """Opens the RPC port, with TLS if it's enabled, and explains why a port can't be opened."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Callable

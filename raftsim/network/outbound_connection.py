@@ -4,8 +4,6 @@ The dialer sends a Hello and the acceptor responds with its own. After that, the
 (transport.py).
 """
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The link to one peer: a connection that this server dials, and redials when it breaks."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

@@ -1,7 +1,5 @@
 """Request-response exchanges with another server's RPC port over asyncio streams: dialing, frames, and proofs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

@@ -4,8 +4,6 @@ Every frame after the first contains the text of the lines logged during one tim
 none.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Resolves hostnames, and keeps working while DNS is slow or down."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import socket

@@ -1,7 +1,5 @@
 """The settings and callbacks shared by all connections on a server's RPC port."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from typing import Protocol

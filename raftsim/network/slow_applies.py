@@ -4,8 +4,6 @@ A backlog could block the loop for minutes, and it keeps growing if clients writ
 could then query the server or clear the fault. So after a long block, the server stops applying for a moment.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

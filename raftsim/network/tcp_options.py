@@ -1,7 +1,5 @@
 """Set the TCP options that only some systems have."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Mapping

@@ -8,16 +8,12 @@ the end of the queue.
 Slices are measured in CPU time. Otherwise, on a busy machine, other programs would make short jobs look long.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time  # Import the module rather than its functions, because `thread_time` doesn't exist in a browser.
 from contextlib import closing
-from typing import Final, Protocol, TypeVar
+from typing import Final, Protocol
 
 from raftsim.machine.base import Slices
-
-T = TypeVar("T")
 
 SLICE_S: Final = 0.002
 TURN_S: Final = 0.1
@@ -41,7 +37,7 @@ class TimeSlices:
         self._admission = asyncio.Semaphore(_MAX_COMPETING_JOBS)
         self._turn = asyncio.Lock()
 
-    async def run(self, work: Slices[T]) -> T:
+    async def run[T](self, work: Slices[T]) -> T:
         """Run `work` and return its result. Each step of the generator should take far less than a slice."""
         with closing(work):
             result = None
@@ -61,7 +57,7 @@ class TimeSlices:
                         result = _advance(work, self._clock, SLICE_S)
         return result[0]
 
-    def _begin(self, work: Slices[T]) -> tuple[T] | None:
+    def _begin[T](self, work: Slices[T]) -> tuple[T] | None:
         if self._left_s == SLICE_S:
             asyncio.get_running_loop().call_soon(self._renew)
         start = self._clock.thread_time()
@@ -76,7 +72,7 @@ class TimeSlices:
         self._renewal.clear()
 
 
-def _advance(work: Slices[T], clock: CpuClock, for_s: float) -> tuple[T] | None:
+def _advance[T](work: Slices[T], clock: CpuClock, for_s: float) -> tuple[T] | None:
     """Run `work` for `for_s` seconds of CPU time. Return its result in a tuple, or None if it hasn't finished."""
     end_s = clock.thread_time() + for_s
     next_check_s = clock.perf_counter() + for_s  # poll the wall clock, because reading CPU time is much slower

@@ -11,8 +11,6 @@ A server sends its messages on the connection that it dialed. Urgent messages (s
 direction of the connection that the peer dialed. It carries nothing else, so they never wait behind buffered data.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from collections.abc import Callable, Mapping

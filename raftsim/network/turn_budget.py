@@ -1,7 +1,5 @@
 """Spreads many short calls over several iterations of the event loop, so that together they don't delay heartbeats."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import OrderedDict

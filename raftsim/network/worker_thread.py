@@ -1,34 +1,29 @@
 """A thread that runs blocking jobs in batches, outside the event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable
 from queue import SimpleQueue
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from raftsim.server.storage.errors import StorageError
 
-T = TypeVar("T")
-T_contra = TypeVar("T_contra", contravariant=True)
 
-
-class JobQueue(Protocol[T_contra]):
+class JobQueue[T](Protocol):
     """The interface of `Worker`, which a simulation implements without a thread."""
 
     def start(self) -> None: ...
-    def put(self, job: T_contra) -> None: ...
+    def put(self, job: T) -> None: ...
     async def stop(self) -> None: ...
 
 
 class NewWorker(Protocol):
-    def __call__(
+    def __call__[T](
         self, name: str, work: Callable[[list[T]], None], on_failure: Callable[[str], None], /
     ) -> JobQueue[T]: ...
 
 
-class Worker(Generic[T]):
+class Worker[T]:
     """A thread that calls `work` with each batch of queued jobs, in order.
 
     Errors are fail-stop. If `work` raises an exception, the thread exits and `on_failure` is called on the event loop

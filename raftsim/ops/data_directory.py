@@ -4,8 +4,6 @@ Nothing is locked or modified, so the server may be stopped or running. The resu
 the disk doesn't record which entries are committed.
 """
 
-from __future__ import annotations
-
 from base64 import b64encode
 from dataclasses import asdict
 from pathlib import Path

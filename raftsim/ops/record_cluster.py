@@ -1,7 +1,5 @@
 """Convert a local cluster's action log and server logs into a scenario, for `raftsim record`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import parse_qs, urlsplit

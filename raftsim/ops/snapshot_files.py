@@ -1,7 +1,5 @@
 """Save, open, verify, and redact snapshot files for `raftsim operator snapshot`."""
 
-from __future__ import annotations
-
 import time
 import uuid
 from collections.abc import Iterable, Iterator

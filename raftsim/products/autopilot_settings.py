@@ -1,7 +1,5 @@
 """Define `AutopilotSettings`, the autopilot configuration of a real cluster."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """Extract JSON and YAML documents from the lines of saved output."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

@@ -4,8 +4,6 @@ Each product's directory has a `facts.py` with the values for its latest release
 release. tests/acceptance/products checks the facts against real servers.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Callable, Iterable, Mapping

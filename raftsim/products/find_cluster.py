@@ -4,8 +4,6 @@ A token is only sent to a server of the product it belongs to, using that produc
 without a token, because the name of a variable doesn't prove what's listening at its address.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Define the interface for a product's `find.py`, which recognizes its servers and lists its CLI's variables."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Provide a cursor that the readers of saved output use to consume lines."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -3,8 +3,6 @@
 A catalog is a directory's `catalog.toml`, or the files in its `catalog/` in alphabetical order.
 """
 
-from __future__ import annotations
-
 from importlib.resources import files
 from importlib.resources.abc import Traversable
 from typing import Final

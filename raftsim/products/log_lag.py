@@ -3,8 +3,6 @@
 The indexes weren't read at the same instant, so the followers of a busy cluster always seem to trail a little.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final

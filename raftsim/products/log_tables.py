@@ -14,8 +14,6 @@ If a line matches several messages of the same kind, the first message wins. The
 the products in registry order. Messages in `first_events` take precedence over all others.
 """
 
-from __future__ import annotations
-
 import tomllib
 from importlib.resources import files
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Merge several outputs into one description of a cluster. If the outputs disagree, the more cautious reading wins."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import fields, replace
 from typing import Final

@@ -1,7 +1,5 @@
 """The values of a scenario's `needs` key, which lists what real servers must do for its result to be meaningful."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 

@@ -4,8 +4,6 @@ These are plain facts with no conclusions. A field is "" or None if the server d
 conclusions.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import StrEnum
 from urllib.parse import urlsplit

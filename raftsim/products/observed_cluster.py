@@ -1,7 +1,5 @@
 """Describe the members of a real cluster, as reported by the product's tools."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final

@@ -1,7 +1,5 @@
 """Defines what a product's `observe.py` provides: the read-only requests that describe one server."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass

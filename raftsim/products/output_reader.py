@@ -1,7 +1,5 @@
 """Define the interface for a product's `output.py`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """Runs blocking requests in parallel under a deadline. Unlike `concurrent.futures`, it never waits for stuck ones."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Hashable

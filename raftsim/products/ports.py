@@ -1,7 +1,5 @@
 """Checks TCP ports without sending any data."""
 
-from __future__ import annotations
-
 import errno
 import socket
 from typing import Final

@@ -1,7 +1,5 @@
 """Defines how a product's facts describe maintenance: the operations, and the instructions that carry them out."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final, Literal
 

@@ -1,7 +1,5 @@
 """Find a product's server executable, and the node class that runs it in a local cluster."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

@@ -4,8 +4,6 @@ The text can be a whole terminal session. Every line must be part of a known out
 else, such as a prompt or a log message.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The base class for every product's node, which connects `ProductNode` to the registry."""
 
-from __future__ import annotations
-
 import os
 
 from raftsim.agent.client_environment import reach_loopback

@@ -1,7 +1,5 @@
 """List the products and load their modules on demand. To add a product, add its directory to `REAL_PRODUCTS`."""
 
-from __future__ import annotations
-
 import re
 from importlib import import_module
 from types import ModuleType

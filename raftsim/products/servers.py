@@ -1,7 +1,5 @@
 """Define `Servers`, the set of clients for one cluster. `find_cluster.py` creates it, and the queries use it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

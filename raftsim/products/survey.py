@@ -1,7 +1,5 @@
 """Observes every given and discovered address of a cluster in parallel, one round at a time."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Iterable

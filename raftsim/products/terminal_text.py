@@ -3,8 +3,6 @@
 A line is skipped only if it's recognizably something else than a row, because a skipped row would hide a server.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -13,8 +13,6 @@ rest of raftsim isn't imported until a test uses one of the fixtures.
 - `live_clusters.py`, `default_port.py`, `virtual_runs.py`, `scenario_items.py`: loaded when a test needs them
 """
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.base.signatures import signature_of

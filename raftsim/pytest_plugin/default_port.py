@@ -5,8 +5,6 @@ That only happens if the port is in use, because python-nomad prefers the variab
 this process may have been created earlier, so its connections to that port and the RPC port are ended and rejected.
 """
 
-from __future__ import annotations
-
 import errno
 import gc
 import os

@@ -1,7 +1,5 @@
 """Shows what each passing property test did, in pytest's summary."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Generator
 from typing import Any, Final

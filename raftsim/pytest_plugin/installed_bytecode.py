@@ -4,8 +4,6 @@ pytest rewrites the assertions in every module of a distribution that has a plug
 installer wrote. For a simulation, that means parsing hundreds of modules in each new environment.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from contextlib import suppress

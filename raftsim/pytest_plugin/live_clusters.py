@@ -1,7 +1,5 @@
 """Provides a test with the live cluster that its `raftsim` marker and the command line request."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The pytest plugin's support for live servers: the `raftsim_cluster` fixture and the `raftsim` marker."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator
 from typing import TYPE_CHECKING, Any, Final
 

@@ -1,7 +1,5 @@
 """Says in pytest's summary that `raftsim_cluster` redirected clients. A warning would fail tests under `-W error`."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Adds a description of the cluster to a failed test's report."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

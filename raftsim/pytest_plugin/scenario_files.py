@@ -1,7 +1,5 @@
 """Collects the scenario files that the `raftsim_scenarios` option selects."""
 
-from __future__ import annotations
-
 from glob import glob
 from pathlib import Path
 from typing import Final

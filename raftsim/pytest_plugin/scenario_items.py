@@ -3,8 +3,6 @@
 pytest prints whatever it's given, so the file's name and all text from the file are escaped here.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Hides variables that pytest inherited from the shell, but not those that the project's own code has set."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Generator, Iterable
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The pytest plugin's support for virtual time: the `virtual_cluster` fixture and the `virtual` marker."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Generator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Runs a test in virtual time once for each seed, and explains its failures."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Callable, Sequence

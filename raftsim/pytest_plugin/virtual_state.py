@@ -1,7 +1,5 @@
 """The state of a virtual-time test, which pytest's hooks collect once and each seed's run uses."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterator
 from contextlib import AsyncExitStack, contextmanager

@@ -12,8 +12,6 @@ Every function checks these invariants on both its input and its result:
 - A simple change affects at most one voter, so the old and new majorities always overlap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import Final

@@ -52,8 +52,6 @@ Once a server has seen a term, it stops recording new incarnations, and so it ne
   waits for every server.)
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import inf
 from typing import Final

@@ -4,8 +4,6 @@ This is where requests are batched. No matter how many proposals, reads, and rep
 one disk write, one heartbeat round for all the reads, and as few Appends as the limits allow.
 """
 
-from __future__ import annotations
-
 from raftsim.raft import reads, replication
 from raftsim.raft.output import Output, Write
 from raftsim.raft.roles import LEADER

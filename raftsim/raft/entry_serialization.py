@@ -5,8 +5,6 @@ in later releases (founder flags, incarnations, returning members, and removals)
 logs readable and gives every value exactly one encoding.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from raftsim.raft.config import Config, ConfigError, Removal, Server, check

@@ -1,7 +1,5 @@
 """Protocol exceptions. They carry their reasons as data, which http/ and cli/ turn into messages."""
 
-from __future__ import annotations
-
 
 class RaftError(Exception):
     """Base class for protocol exceptions."""

@@ -15,8 +15,6 @@ A leader that gives up its vote names its successor instead (`hand_over`). This 
 steps down in the same turn, and has no lease anyway if fast failover is on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

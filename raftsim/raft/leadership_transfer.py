@@ -7,8 +7,6 @@ Invariants:
 - The target is a voter.
 """
 
-from __future__ import annotations
-
 from raftsim.raft import election, membership
 from raftsim.raft.errors import (
     NO_TARGET,

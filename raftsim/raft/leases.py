@@ -15,8 +15,6 @@ It's harmless for the process to be paused after it checks the lease. The check 
 read returns everything that was committed at that time, no matter how late the response is sent.
 """
 
-from __future__ import annotations
-
 from raftsim.raft.progress import voting_followers
 from raftsim.raft.quorum import committed_index
 from raftsim.raft.state import RaftState

@@ -5,8 +5,6 @@ compacted entry. The entry at index i is `entries[i - base_index - 1]`, and the 
 never decrease from one entry to the next.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final

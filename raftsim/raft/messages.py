@@ -6,8 +6,6 @@ reply only confirms reads up to the round that it carries, so a delayed reply ca
 the wait was long enough to matter for flow control (window.py).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from raftsim.raft.log import Entry, SnapshotMeta

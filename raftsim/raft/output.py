@@ -9,8 +9,6 @@ The driver must:
 - Call `Raft.tick` at `Raft.deadline`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from raftsim.raft.config import Config

@@ -4,8 +4,6 @@ The disk completes writes in order. If an entry is replaced while its write is p
 marks the entry's index as durable (B35).
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
 

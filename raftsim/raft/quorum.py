@@ -4,16 +4,13 @@ A joint configuration requires a majority of the new voters and a majority of th
 therefore the lower of the two halves' indexes, and a candidate must win in both halves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
-from typing import Literal, TypeVar
+from typing import Literal
 
 VoteResult = Literal["won", "lost", "pending"]
-Number = TypeVar("Number", int, float)
 
 
-def committed_index(
+def committed_index[Number: (int, float)](
     voters: Collection[str], outgoing: Collection[str] | None, acks: dict[str, Number]
 ) -> Number | None:
     """Return the highest index acknowledged by a majority of `voters`, and also by a majority of `outgoing` if given.
@@ -49,7 +46,7 @@ def vote_result(voters: Collection[str], outgoing: Collection[str] | None, votes
     return "pending" if "pending" in results else "won"
 
 
-def _majority_ack(voters: Collection[str], acks: dict[str, Number]) -> Number:
+def _majority_ack[Number: (int, float)](voters: Collection[str], acks: dict[str, Number]) -> Number:
     acknowledged = [acks.get(voter, 0) for voter in voters]
     acknowledged.sort()
     return acknowledged[(len(acknowledged) - 1) // 2]

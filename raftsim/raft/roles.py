@@ -3,8 +3,6 @@
 These strings also appear in messages, in traces, and in the server status.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 FOLLOWER: Final = "follower"

@@ -1,7 +1,5 @@
 """Protocol timeouts and limits, and their defaults."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields, replace
 
 

@@ -8,8 +8,6 @@ slow link the copies would queue behind the original. There are two kinds of evi
 - The follower answers heartbeats that were sent after a chunk, but hasn't acknowledged that chunk.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.raft import reads

@@ -12,8 +12,6 @@ Invariants:
   contradict the snapshot (B47).
 """
 
-from __future__ import annotations
-
 from raftsim.raft import election
 from raftsim.raft.log import Log, SnapshotMeta
 from raftsim.raft.messages import Install, InstallReply

@@ -5,8 +5,6 @@ stored in traces, and included in the server status. Servers and tools compare t
 different text, map these constants to that text.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 HEARS_LEADER: Final = "hears a leader"

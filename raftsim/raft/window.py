@@ -8,8 +8,6 @@ because a slow disk needs larger batches, not smaller ones.
 Only speed depends on the window. A wrong estimate can't affect safety, and an empty window accepts any message.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 from math import inf

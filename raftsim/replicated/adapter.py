@@ -1,7 +1,5 @@
 """Adapts an instance of a replicated class to the `Machine` protocol."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, NamedTuple

@@ -1,7 +1,5 @@
 """Evaluates the annotations of a class or a method. `hints.py` resolves the result."""
 
-from __future__ import annotations
-
 import builtins
 import inspect
 import sys

@@ -1,7 +1,5 @@
 """Decodes and checks a call's arguments. A large call is decoded in slices, so that it doesn't delay heartbeats."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The annotation that limits an argument of any ordered type. msgspec's own bounds only apply to `int` and `float`."""
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, dataclass
 from typing import Any
 

@@ -1,17 +1,13 @@
 """A typed call to a replicated class, which any kind of client or cluster can send."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any, Concatenate
 
 if TYPE_CHECKING:
     from raftsim.replicated.methods import Method
 
-P = ParamSpec("P")
-R = TypeVar("R")
-RemoteMethod = Callable[Concatenate[Any, P], R]
+type RemoteMethod[**P, R] = Callable[Concatenate[Any, P], R]
 
 
 @lru_cache(maxsize=1024)  # An import statement would take longer than encoding the call.
@@ -21,14 +17,14 @@ def _method_of(function: Callable[..., Any]) -> Method:
     return method_of(function)
 
 
-class Call(Generic[R]):
+class Call[R]:
     """A command or query with its arguments, such as `Call(Bank.balance, "alice")`.
 
     Pass it to a `send` method if you need options that `call` doesn't have. Raises TypeError if the method isn't a
     command or a query, or if the arguments don't fit its parameters. The server checks their types.
     """
 
-    def __init__(self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs) -> None:
+    def __init__[**P](self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs) -> None:
         self._method = _method_of(method)
         self._request = self._method.encode_call(args, kwargs)
 

@@ -1,7 +1,5 @@
 """Copies a mutable state for a snapshot, in slices, before the next command changes it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from hashlib import blake2b
 from itertools import zip_longest

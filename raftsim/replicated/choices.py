@@ -1,7 +1,5 @@
 """Selects the values of a scalar type that a server accepts for one parameter, given its constraints."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace

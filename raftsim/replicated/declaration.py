@@ -1,17 +1,14 @@
 """The base class and decorators that declare a replicated class."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from functools import partial
-from typing import Any, ClassVar, TypeVar, overload
+from typing import Any, ClassVar, overload
 
 from raftsim.machine.base import Machine
 from raftsim.replicated.inherited import track_generic_methods
 from raftsim.replicated.markers import ATTRIBUTE, Marker
 
-F = TypeVar("F", bound=Callable[..., Any])
 Raises = type[Exception] | tuple[type[Exception], ...]
 
 
@@ -43,10 +40,10 @@ class Replicated:
 
 
 @overload
-def command(method: F, /) -> F: ...
+def command[F: Callable[..., Any]](method: F, /) -> F: ...
 @overload
-def command(*, raises: Raises = ()) -> Callable[[F], F]: ...
-def command(method: F | None = None, /, *, raises: Raises = ()) -> F | Callable[[F], F]:
+def command[F: Callable[..., Any]](*, raises: Raises = ()) -> Callable[[F], F]: ...
+def command[F: Callable[..., Any]](method: F | None = None, /, *, raises: Raises = ()) -> F | Callable[[F], F]:
     """Mark a method that changes the state. Every server runs it, so it must be deterministic.
 
     To reject a call, raise one of the exceptions in `raises` before you change anything. The caller gets the same
@@ -57,10 +54,10 @@ def command(method: F | None = None, /, *, raises: Raises = ()) -> F | Callable[
 
 
 @overload
-def query(method: F, /) -> F: ...
+def query[F: Callable[..., Any]](method: F, /) -> F: ...
 @overload
-def query(*, raises: Raises = ()) -> Callable[[F], F]: ...
-def query(method: F | None = None, /, *, raises: Raises = ()) -> F | Callable[[F], F]:
+def query[F: Callable[..., Any]](*, raises: Raises = ()) -> Callable[[F], F]: ...
+def query[F: Callable[..., Any]](method: F | None = None, /, *, raises: Raises = ()) -> F | Callable[[F], F]:
     """Mark a method that only reads the state.
 
     The caller gets the exceptions in `raises`. For any other exception, the server logs it and refuses the request.
@@ -79,7 +76,7 @@ def _declared(raises: object) -> tuple[type[Exception], ...]:
     return kinds
 
 
-def _mark(marker: Marker, method: F) -> F:
+def _mark[F: Callable[..., Any]](marker: Marker, method: F) -> F:
     suspends = (inspect.iscoroutinefunction, inspect.isgeneratorfunction, inspect.isasyncgenfunction)
     is_function = inspect.isfunction(method)
     if not is_function or any(test(method) for test in suspends):

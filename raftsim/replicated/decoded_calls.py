@@ -1,7 +1,5 @@
 """Keeps the arguments that a server has decoded to check a call, until it runs the call."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from typing import Any, Final
 

@@ -6,8 +6,6 @@ unnecessary. Both visit whole columns of values at a time, which is several time
 There are two exceptions: an `int` may be restored as a `float`, and a time zone as its UTC offset.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import fields, is_dataclass

@@ -4,14 +4,12 @@ Random values would almost never name an existing key, or the same key twice. So
 from a short list. An occasional call has one extreme value, because a server accepts those too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import fields, is_dataclass
 from functools import cached_property, lru_cache
 from itertools import islice
 from random import Random
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 from msgspec import inspect as types
@@ -25,8 +23,6 @@ from raftsim.replicated.packing import pack
 from raftsim.replicated.schema import methods_of
 from raftsim.replicated.shapes import Form, Shape
 from raftsim.replicated.values import SCALARS, to_plain
-
-T = TypeVar("T")
 
 _SAMPLES: Final = 6  # per method
 _ATTEMPTS: Final = 20
@@ -82,7 +78,7 @@ class Examples:
             known.setdefault(type(value), []).append(value)
         return known
 
-    def _choose(self, choices: Sequence[T]) -> T:
+    def _choose[T](self, choices: Sequence[T]) -> T:
         return choices[self._draw() % len(choices)]
 
     def _one_in(self, count: int) -> bool:

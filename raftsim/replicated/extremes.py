@@ -1,7 +1,5 @@
 """Explains a call that failed with an extreme argument, and stops a test's call that such an argument keeps busy."""
 
-from __future__ import annotations
-
 import signal
 import sys
 import threading

@@ -7,8 +7,6 @@ A record that contains dataclasses carries a table of their defaults. raftsim 0.
 keeps the last value of a repeated key. So the record's first map repeats its first key, and has the table before it.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from contextlib import suppress
 from dataclasses import MISSING, Field, fields, is_dataclass

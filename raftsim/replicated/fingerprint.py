@@ -4,8 +4,6 @@ Equal fingerprints mean equal snapshots, unless `exactness.py` refuses one. The 
 fingerprint has its sets in any order.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Any, Final, cast
 

@@ -1,7 +1,5 @@
 """Resolves type hints. Other modules only see hints without strings, aliases, or type variables."""
 
-from __future__ import annotations
-
 import builtins
 from collections import Counter, deque
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Tells a generic class's methods apart by subclass, because `Prices.put` and `Store.put` have different hints."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import lru_cache, update_wrapper

@@ -4,8 +4,6 @@ msgspec holds the GIL until a document is decoded, so a thread wouldn't let the 
 between pieces is checked here.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import reduce

@@ -1,7 +1,5 @@
 """The mark that `@command` and `@query` leave on a function."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -4,8 +4,6 @@ A call is the method's name and a JSON object of its arguments, such as `deposit
 traces and scenario files. A response is a status byte, followed by the packed result or exception.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 from annotationlib import Format

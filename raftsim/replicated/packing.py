@@ -1,7 +1,5 @@
 """Converts between plain data and MessagePack, with extensions for big integers and for tags."""
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any, Final
 

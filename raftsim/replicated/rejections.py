@@ -1,7 +1,5 @@
 """Sends a declared exception to the caller. Only the declared classes and their subclasses are ever instantiated."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import fields, is_dataclass

@@ -1,7 +1,5 @@
 """The range of each scalar type: the values that a server refuses, and the usual and extreme ones that it accepts."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass, replace

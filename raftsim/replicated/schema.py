@@ -1,7 +1,5 @@
 """Checks a replicated class, and finds its commands and queries."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import MutableMapping, MutableSequence, MutableSet
 from dataclasses import fields, is_dataclass

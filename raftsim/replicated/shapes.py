@@ -1,7 +1,5 @@
 """The one description of a type hint, from which both the server's checks and the tests' arguments are derived."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator
 from decimal import Decimal

@@ -13,8 +13,6 @@ Under `Any`, a value may have a tag (`tags.py`). Every record is validated and n
 `snapshot_reader.py` reads them.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import suppress

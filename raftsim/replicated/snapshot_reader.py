@@ -1,7 +1,5 @@
 """Reads the records of `snapshot_format.py` in slices. A value of the wrong shape is rejected before it's loaded."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any, Generic

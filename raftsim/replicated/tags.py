@@ -3,8 +3,6 @@
 A tag only selects one of the built-in types below, so a snapshot can't make a server import or run anything.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, deque
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal

@@ -5,8 +5,6 @@ hidden name. Such a record is decoded as a twin that has the resolved hints, and
 records are left to msgspec.
 """
 
-from __future__ import annotations
-
 from collections import namedtuple
 from dataclasses import field, fields, is_dataclass, make_dataclass
 from functools import lru_cache

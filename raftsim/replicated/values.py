@@ -3,8 +3,6 @@
 Dicts keep their order, because commands can observe it. Sets are sorted, because their order varies between processes.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import MISSING, fields, is_dataclass

@@ -1,7 +1,5 @@
 """Build a report's client results from the histories that the clients recorded."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final

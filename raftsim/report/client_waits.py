@@ -1,7 +1,5 @@
 """Compute client wait times and request latencies."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from math import ceil

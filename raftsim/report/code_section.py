@@ -1,7 +1,5 @@
 """Show the lines of the user's code that explain a failure of `raftsim test`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from raftsim.report.html import Html, tag

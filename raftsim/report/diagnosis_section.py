@@ -1,7 +1,5 @@
 """Show why `raftsim test` failed: the blockage, the servers' final states, and a sequence diagram of the key events."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 

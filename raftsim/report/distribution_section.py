@@ -1,7 +1,5 @@
 """Render the distributions of a sweep's figures, each with its statistics and a histogram."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from raftsim.base.phrases import counted

@@ -1,7 +1,5 @@
 """Describe the distribution of a figure across a sweep's seeds. The terminal and the report use the same words."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Embed the web UI in a report, along with the traces of the report's runs."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from collections.abc import Mapping, Sequence

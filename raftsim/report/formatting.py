@@ -1,7 +1,5 @@
 """Format times, durations, and lists for display."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from raftsim.base.phrases import plain_duration

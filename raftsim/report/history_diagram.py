@@ -1,7 +1,5 @@
 """Draw a client history, with one row per client and a box from each operation's call to its return."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from math import inf
 from typing import Final

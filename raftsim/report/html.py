@@ -1,7 +1,5 @@
 """Build HTML and SVG. All text is escaped."""
 
-from __future__ import annotations
-
 import re
 from html import escape
 from typing import Final

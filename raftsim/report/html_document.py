@@ -1,7 +1,5 @@
 """The HTML shell for every report: the head, the stylesheet, and a security policy that blocks external content."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Sequence
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """Describe the result of the linearizability check for reports, the web UI, and the terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 A diagram has one lane per server. Time runs from left to right, and long gaps are collapsed.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence
 from math import log10

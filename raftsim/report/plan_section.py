@@ -1,7 +1,5 @@
 """Render the report's maintenance plan section: the verdict, and the fault tolerance after each step."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.report.html import Html, tag

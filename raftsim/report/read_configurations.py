@@ -1,7 +1,5 @@
 """Extract the cluster's configuration history from a trace."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raftsim.report.report_model import ChangeResult, Configuration

@@ -1,7 +1,5 @@
 """Count how often a trace exercised each invariant, and find the causes of a violation."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container
 from typing import Any

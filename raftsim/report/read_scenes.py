@@ -1,7 +1,5 @@
 """Select a trace's scenes: short intervals with activity beyond heartbeats and routine replication."""
 
-from __future__ import annotations
-
 from collections import OrderedDict, deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Build the content of a report from a trace."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from raftsim.base.tiers import AGENT, PROTOCOL, Tier

@@ -1,7 +1,5 @@
 """Compress a trace for embedding in a report."""
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Iterable
 from io import BytesIO

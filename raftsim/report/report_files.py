@@ -1,7 +1,5 @@
 """Write a report to disk as an HTML page and a JSON file with the same data."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path

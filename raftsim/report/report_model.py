@@ -3,8 +3,6 @@
 Times are in seconds since the start of the run. `to_s` is None for anything that lasted until the end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, fields, is_dataclass
 from typing import Any

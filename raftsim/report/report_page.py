@@ -1,7 +1,5 @@
 """Render the single-file HTML report for one or more runs. JavaScript is needed only to play a run."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final

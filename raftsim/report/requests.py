@@ -1,7 +1,5 @@
 """Build a report's client results from the requests in a trace."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.check import CheckResult, Map, linearizable

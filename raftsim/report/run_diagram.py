@@ -1,7 +1,5 @@
 """Draw a timeline of a run, with one lane per server showing its roles and faults, and membership changes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from math import ceil, floor, log10

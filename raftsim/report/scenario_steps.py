@@ -1,7 +1,5 @@
 """Pair each step in a scenario file with its start time and output."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from raftsim.report.report_model import OutputLine, Step

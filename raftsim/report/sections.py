@@ -1,7 +1,5 @@
 """Render the report's tabular sections: steps, faults, elections, statistics, clients, invariants, configurations."""
 
-from __future__ import annotations
-
 from raftsim.base.phrases import counted
 from raftsim.report.formatting import clock, duration_text, listed, span_text
 from raftsim.report.html import Html, join, tag

@@ -1,7 +1,5 @@
 """Summarize a run in a few sentences: its faults, membership changes, periods without a leader, and violations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from math import inf

@@ -1,7 +1,5 @@
 """Render a sweep's HTML report, with its distinct failures, the distributions of its figures, and its rare events."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 from urllib.parse import quote

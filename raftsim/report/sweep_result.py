@@ -1,7 +1,5 @@
 """The result of a sweep, as `raftsim sweep -json` prints it and its HTML report shows it."""
 
-from __future__ import annotations
-
 from typing import Final, TypedDict
 
 NO_LEADER: Final = "no_leader"

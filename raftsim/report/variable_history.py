@@ -1,7 +1,5 @@
 """Convert a trace's client history to the operations of the linearizability checker."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.check import Operation

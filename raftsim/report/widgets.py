@@ -1,7 +1,5 @@
 """Building blocks shared by report sections: tables, scrollable containers, legends, and timestamped lines."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -15,8 +15,6 @@ The public API consists of `Cluster`, the types of its arguments and results, an
 - `interactive/`: clusters that users control from the web UI
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 

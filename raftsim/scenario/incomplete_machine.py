@@ -1,7 +1,5 @@
 """Report the methods that a custom state machine is missing."""
 
-from __future__ import annotations
-
 from raftsim.agent.import_state_machine import missing_methods
 from raftsim.machine.plain_class import MachineFactory
 

@@ -1,7 +1,5 @@
 """Writes results as JUnit XML for CI servers."""
 
-from __future__ import annotations
-
 import xml.etree.ElementTree as ET
 from collections.abc import Sequence
 from typing import Final, NamedTuple

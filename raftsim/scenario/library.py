@@ -1,7 +1,5 @@
 """Look up scenarios by name, in ./scenarios and among the bundled scenarios."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Collection, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Run a complete scenario on live servers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import inf
 from typing import Final

@@ -1,7 +1,5 @@
 """Load the scenarios that a command specifies by path, by name, or as inline steps."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Record a simulated run to a trace file, and replay a trace to compare the events."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import Final
 

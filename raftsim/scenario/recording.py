@@ -1,7 +1,5 @@
 """Record a Python program's calls as a scenario file that replays the same run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Options that apply to every run in a command, such as the seed, and the command line that replays a run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import inf
 from random import SystemRandom

@@ -1,7 +1,5 @@
 """Summarize what a run did and what it checked."""
 
-from __future__ import annotations
-
 from raftsim.scenario.steps.put_and_get import describe_writes
 from raftsim.scenario.steps.run_report import Report
 

@@ -1,7 +1,5 @@
 """Run a complete scenario and report the result. For live servers, see live_runner.py."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import closing
 from math import inf

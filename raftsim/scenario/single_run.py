@@ -1,7 +1,5 @@
 """Runs one scenario as `raftsim run` does: live or simulated, with a summary and an optional trace."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.base.errors import BAD_INPUT, Failure

@@ -1,11 +1,9 @@
 """Parse steps one at a time, for a cluster that's already running."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from raftsim.base.tiers import AGENT
 from raftsim.scenario.language import python_values
@@ -18,8 +16,6 @@ from raftsim.scenario.live.premises import skip_reason
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Target, TargetError
 from raftsim.scenario.tiers import tier_problem
-
-_Parsed = TypeVar("_Parsed")
 
 
 class StepParser:
@@ -41,7 +37,7 @@ class StepParser:
             raise TargetError(problem)
         return step, field
 
-    def parse(self, read: Callable[[Field, Names], _Parsed], value: Any) -> _Parsed:
+    def parse[Parsed](self, read: Callable[[Field, Names], Parsed], value: Any) -> Parsed:
         """Parse a value with `read`. Raises BadScenario for any problem, including those that `read` only notes."""
         notes = Notes()
         notes.election_s = self._scenario.cluster.settings.election_timeout_min_s

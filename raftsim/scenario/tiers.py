@@ -1,7 +1,5 @@
 """Create the target for a scenario's tier of simulation."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Scenario titles, and the cached summaries that let `raftsim list` skip parsing the bundled scenarios."""
 
-from __future__ import annotations
-
 from hashlib import file_digest
 from pathlib import Path
 from typing import Any, Final

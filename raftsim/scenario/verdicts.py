@@ -1,7 +1,5 @@
 """The verdicts that a run can have, with the label and exit code for each."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final, Literal
 

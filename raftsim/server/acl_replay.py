@@ -8,8 +8,6 @@ Invariant: a token is only granted access if no entry deletes it or takes that a
 access may be uncommitted, but the leader that appended that entry had authorized it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Literal

@@ -7,8 +7,6 @@ This code runs inside the turns that heartbeats already trigger, so it adds no e
 need it.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from math import inf
 from typing import Final

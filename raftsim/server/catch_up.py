@@ -13,8 +13,6 @@ find an entry that's late enough:
   index instead, because the commit index in its Append may have been delayed from before the restart.
 """
 
-from __future__ import annotations
-
 from raftsim.raft.log import EntryId
 from raftsim.raft.messages import Append
 from raftsim.raft.raft import Raft

@@ -7,8 +7,6 @@ evidence doesn't have to be listed here, unless waiting a heartbeat interval for
 A late plan can't make a change unsafe, because a change is only proposed directly after it was planned.
 """
 
-from __future__ import annotations
-
 from raftsim.raft.membership import keeps_up
 from raftsim.raft.raft import Raft
 from raftsim.server.reachability import Reachability

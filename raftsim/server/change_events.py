@@ -11,8 +11,6 @@ behind (see server/node.py) reports only the most recent of those entries. `drop
 whether it's too late for some changes.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The state of a membership request, from when a leader first plans it until its outcome."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from math import inf

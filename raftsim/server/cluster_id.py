@@ -4,8 +4,6 @@ A cluster keeps its ID through a forced recovery, and an operator can reuse an I
 changes in those cases.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable
 from typing import Final

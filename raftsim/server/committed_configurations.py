@@ -1,7 +1,5 @@
 """Track the newest committed configuration, so that a cluster's observers don't trust a server that's out of date."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from operator import itemgetter
 

@@ -1,7 +1,5 @@
 """The data of discovery (discovery.py): what a server tells other servers about itself, and what it decides."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -5,8 +5,6 @@ changes are sent along with the pings. The member list that operators see combin
 the last contact times. It only shows this server's own links, so it never causes a removal (see member_records.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final, TypedDict
 

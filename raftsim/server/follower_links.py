@@ -6,8 +6,6 @@ There are two kinds of evidence about a link, and the later one counts:
 - The leader's probe crosses the link and comes back (reachability.py). That takes four messages, but no waiting.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from itertools import combinations

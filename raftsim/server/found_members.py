@@ -1,7 +1,5 @@
 """The cluster members that an undecided server has found, and whether it can join them (see discovery.py)."""
 
-from __future__ import annotations
-
 from raftsim.raft.config import Config, initial
 from raftsim.server.cluster_id import printable
 from raftsim.server.discovery_view import BOOTSTRAPPING, LED, MAX_INITIAL_SERVERS, Decision, DiscoveryView

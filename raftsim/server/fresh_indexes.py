@@ -13,8 +13,6 @@ The exception is a cluster with a member that's too old for the command. It serv
 upgraded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

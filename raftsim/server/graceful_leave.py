@@ -1,7 +1,5 @@
 """The sequence of requests that a server uses to leave its cluster gracefully."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from typing import Final
 

@@ -8,8 +8,6 @@ A bootstrap gives its history the same ID that it generates for the cluster (clu
 only the cluster ID, so their servers and data belong to the history with that ID.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """The initial autopilot and scheduler configurations, which come from the agent's settings."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

@@ -12,10 +12,7 @@ A forced recovery also makes founders, because its survivors can't know each oth
 two disks of one server, so the members of a recovered history record the first disk of each founder that they meet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
-from typing import TypeAlias
 
 from raftsim.raft.config import Server
 from raftsim.raft.log import EntryId, HardState
@@ -24,7 +21,7 @@ from raftsim.server.history import Recovery
 from raftsim.server.peer_messages import PeerInfo
 
 # The IDs and incarnations of initial servers. The incarnation is 0 if the server's release doesn't report it.
-InitialDisks: TypeAlias = tuple[tuple[str, int], ...]
+type InitialDisks = tuple[tuple[str, int], ...]
 
 
 def lists_disks(initial_servers: Iterable[Server]) -> bool:

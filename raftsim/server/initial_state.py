@@ -9,8 +9,6 @@ Both steps wait while a member is known to run 0.6.0. A member that has never co
 it stops at the command.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.machine.base import Machine, Slices

@@ -1,7 +1,5 @@
 """A server's own part in joining. It asks whenever it has no leader, and the leader decides (membership_planner.py)."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import Final
 

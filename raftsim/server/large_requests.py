@@ -3,8 +3,6 @@
 Decoding 100,000 small objects in one step takes as long as an election timeout.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Finds the last entry that may have changed the data, which `raftsim why` uses to compare histories."""
 
-from __future__ import annotations
-
 from raftsim.machine.class_defaults import INITIAL_STATE
 from raftsim.machine.continuity import RECOVERY_PREFIX
 from raftsim.raft.log import NOOP, Log

@@ -1,7 +1,5 @@
 """Recent disk sync and peer latencies, which help operators choose election timeouts. No behavior depends on them."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection
 from math import inf

@@ -1,7 +1,5 @@
 """The work that a leader does without a request. Each duty proposes ordinary entries, so Raft doesn't depend on any."""
 
-from __future__ import annotations
-
 from raftsim.raft.raft import Raft
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.initial_config import InitialConfig

@@ -5,8 +5,6 @@ for all the queries in a turn (dissertation 6.4), and then serves them from its 
 load off the leader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from raftsim.raft.raft import Raft

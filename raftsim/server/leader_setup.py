@@ -1,7 +1,5 @@
 """Model the time that some products need after an election before the new leader serves reads and writes."""
 
-from __future__ import annotations
-
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.server.pending_requests import PendingRequests

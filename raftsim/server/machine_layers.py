@@ -9,8 +9,6 @@ From the inside out, they are:
 - `WithContinuity`, which keeps indexes and leases valid across a restore or a forced recovery
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.machine.acl_machine import WithAcl

@@ -7,8 +7,6 @@ A record answers three questions. None of them affects how Raft counts votes.
 - Can no member reach it (reachability.py)? Only that permits an automatic removal.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.machine.autopilot_config import WithAutopilot

@@ -11,8 +11,6 @@ Invariants:
 - A process that an operator removed doesn't return at its own request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final

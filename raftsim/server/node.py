@@ -6,8 +6,6 @@ the load. `Node` has five parts: its constructor, the inputs, the turn, applying
 Invariant: messages that depend on a write are sent in order, and only after that write is durable.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Collection
 from random import Random

@@ -1,7 +1,5 @@
 """A node's limits and timeouts. The protocol's settings are in raft/settings.py."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig

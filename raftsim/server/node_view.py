@@ -4,8 +4,6 @@ To expose something new, add a method or property to `NodeView`. Endpoints acces
 simulated servers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any, Final, Protocol
 

@@ -14,8 +14,6 @@ Invariants:
   The leader aborts an abandoned restore, so that snapshots resume (restore_expiry.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Iterator
 from typing import Final
 

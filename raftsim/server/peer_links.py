@@ -1,7 +1,5 @@
 """The peers that a server stays connected to: all members, plus removed servers until they learn of their removal."""
 
-from __future__ import annotations
-
 from raftsim.raft.config import Config
 from raftsim.raft.raft import Raft
 from raftsim.server.ports import Network

@@ -1,7 +1,5 @@
 """The peer protocol version, and the peer messages that aren't part of Raft itself (raft/messages.py)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

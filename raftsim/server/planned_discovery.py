@@ -1,7 +1,5 @@
 """Discovery for a server that already knows its cluster's initial servers, but not whether the cluster exists."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from math import inf

@@ -4,8 +4,6 @@ These ports are the only difference between live and simulated servers. Compiled
 only if the port's class explicitly inherits from the protocol.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Protocol
 

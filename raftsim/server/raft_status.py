@@ -1,7 +1,5 @@
 """The protocol's part of the server status, including what blocks an election, a commit, or a membership change."""
 
-from __future__ import annotations
-
 from math import isfinite
 
 from raftsim.raft.config import Config

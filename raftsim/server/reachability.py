@@ -7,8 +7,6 @@ nor a stalled disk makes a server look dead.
 Evidence is dated by when the leader sent its message, so a delayed reply can't make a dead server look alive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from math import inf

@@ -5,8 +5,6 @@ information in discovery messages. Each message lists the sender and some server
 server that hasn't responded for SILENCE_S is no longer listed, so all servers eventually forget it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final

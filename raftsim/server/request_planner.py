@@ -12,8 +12,6 @@ Invariants:
   an earlier process of the same server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
 from typing import Final

@@ -7,11 +7,9 @@
 The server never guesses. Reasons are data, which http/ and cli/ turn into messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import Any, Final, Generic, Literal, TypeVar, cast
+from typing import Any, Final, Literal, cast
 
 from raftsim.base.errors import RequestFailed
 from raftsim.raft.log import SnapshotMeta
@@ -25,8 +23,6 @@ from raftsim.server.result_types import (
     TransferResult,
 )
 from raftsim.server.status_types import CompactionPolicy, ServerStatus
-
-T = TypeVar("T")
 
 OK: Final = "ok"
 REFUSED: Final = "refused"
@@ -66,7 +62,7 @@ TIMED_OUT: Final = "timed out"  # after request_timeout_s; `unknown` if the requ
 STOPPED: Final = "stopped"  # this server is stopping; `unknown` if the request was proposed
 
 
-class Returns(Generic[T]):
+class Returns[T]:
     """The base class of a request whose `ok` value is a `T`.
 
     Create the outcome with `ok` and read it with `value_of`, so that mypy checks both sides. A request without this

@@ -1,7 +1,5 @@
 """Expiry of operator restores. The leader aborts a restore that has stopped making progress."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.server.operator_restore import RestoreBuffer, abort_step

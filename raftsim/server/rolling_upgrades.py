@@ -12,8 +12,6 @@ Peer protocol 11 introduced the command that raises indexes after a forced recov
 replicated class's initial state (initial_state.py) and tags.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Activation of prepublished root keys. The leader's clock decides when a key's publish time has come."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

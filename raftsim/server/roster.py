@@ -12,8 +12,6 @@ seen since is shown as `(unknown)`. Its only effect on the cluster is that the l
 (membership_planner.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import astuple, replace
 from typing import Any, Final

@@ -8,8 +8,6 @@ and histories can still be checked. The hashes of different items are unrelated,
 item can't guess the value of another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import lru_cache
 from hashlib import blake2b

@@ -4,8 +4,6 @@ Nomad polls every server for statistics. Here the leader gets them from replicat
 match index are at most one heartbeat old.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass

@@ -10,8 +10,6 @@ session if a rebuilt cluster has a member that the leader has never seen. That c
 bootstrap with a configured cluster ID, because earlier releases can't join those histories.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from raftsim.machine.base import CONTINUITY_SINCE, InvalidRequest

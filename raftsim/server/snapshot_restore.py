@@ -6,8 +6,6 @@ that's enough for the leader to step down.
 Invariant: until the last slice, the state machine keeps its old state and no entry is applied to it.
 """
 
-from __future__ import annotations
-
 from raftsim.machine.base import Machine, Slices
 from raftsim.machine.boundary import stop_at
 from raftsim.machine.user_errors import MachineError, describe_error

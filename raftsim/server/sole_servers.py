@@ -5,8 +5,6 @@ usually takes longer than autopilot waits, and members don't dial a removed serv
 until it's back, another member has its address, or an operator forces it to leave.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from raftsim.raft.config import Config

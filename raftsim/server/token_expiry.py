@@ -1,7 +1,5 @@
 """Expiry of ACL tokens. The leader deletes tokens some time after they expire."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.machine.acl_commands import delete_command

@@ -4,8 +4,6 @@ The meter polls the leader's state, so it adds no cost to replication. A followe
 the leader had at the previous sample.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """Describe a transfer in the same words for the agent's log and for `raftsim why`."""
 
-from __future__ import annotations
-
 from math import ceil
 
 from raftsim.base.phrases import plain_size

@@ -4,8 +4,6 @@ Without a record, the leader would admit any server that asks. So a server that 
 was suspended or stalled at the time. Delete this module when 0.4.0 is no longer supported.
 """
 
-from __future__ import annotations
-
 from math import inf
 
 from raftsim.raft.config import Config

@@ -5,8 +5,6 @@ cover forwarded requests, and can't recall what was sent before the link slowed 
 that queue, because their replies reveal lost data.
 """
 
-from __future__ import annotations
-
 from math import inf
 
 from raftsim.raft.raft import Raft

@@ -4,8 +4,6 @@ If a crash interrupts a write, the write proceeds until power is lost at a rando
 independently lost, torn, or preserved. The real recovery code decides which writes survived.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from random import Random

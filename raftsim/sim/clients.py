@@ -9,8 +9,6 @@ In a closed loop, a client starts its next call after the previous one finishes.
 times without waiting for earlier calls, and each call appears as a separate process in the history.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ server is paused, so it still accepts connections and buffers data for the serve
 its connections break.
 """
 
-from __future__ import annotations
-
 import errno
 from collections import defaultdict
 from collections.abc import Callable, Mapping

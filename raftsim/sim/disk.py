@@ -8,8 +8,6 @@ Like a live disk, a simulated disk is fail-stop. After a failure, it reports the
 more until the server restarts.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

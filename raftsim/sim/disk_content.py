@@ -1,7 +1,5 @@
 """Define the interface between a simulated disk and its contents. `RecordStore` and `ByteStore` implement it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol

@@ -4,8 +4,6 @@ Any disk can be stalled or slowed down, but the other faults require a disk that
 restarts until `repair` clears them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import inf
 

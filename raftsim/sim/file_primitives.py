@@ -1,7 +1,5 @@
 """The fault primitives that act on simulated files, which the disks of both tiers share."""
 
-from __future__ import annotations
-
 import errno
 from abc import ABC, abstractmethod
 from errno import errorcode

@@ -4,8 +4,6 @@ Two other processes with fixed seeds and clocks replay the commands. They're com
 process, so the verdict depends neither on this process's seed nor on anything that a test has patched.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import astuple

@@ -1,7 +1,5 @@
 """Simulate `server join`, in which a server contacts other servers by address and forms a cluster with them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final

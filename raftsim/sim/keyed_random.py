@@ -8,8 +8,6 @@ and similar messages only overtake each other between slots. A shorter slot has 
 more sensitive to changes.
 """
 
-from __future__ import annotations
-
 from hashlib import blake2b
 from random import Random
 from typing import Final, Self

@@ -1,7 +1,5 @@
 """The work that a custom state machine has done, in a form that can be replayed and described."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Store a simulated disk's contents as in-memory records. This default store is much faster than `ByteStore`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from random import Random

@@ -4,8 +4,6 @@ The reference applies every command and never restarts, so it never needs a snap
 result, then either a snapshot lost part of its state, or `apply` depends on something other than the commands.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from typing import Any, Final

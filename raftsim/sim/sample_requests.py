@@ -1,7 +1,5 @@
 """Generate client requests for a custom state machine from its `sample_requests`."""
 
-from __future__ import annotations
-
 from itertools import count
 from random import Random
 from typing import Any, Final

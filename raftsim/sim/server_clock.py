@@ -1,7 +1,5 @@
 """Simulate a server's clock, which provides a single timer and the server's own view of virtual time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import inf
 

@@ -1,7 +1,5 @@
 """Define the settings and components shared by all servers in a simulated cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Assign names, IDs, and addresses to simulated servers, in the same formats that live servers use."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from random import Random

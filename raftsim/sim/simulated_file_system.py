@@ -3,8 +3,6 @@
 There are no permissions or links, and the working directory is the root.
 """
 
-from __future__ import annotations
-
 import errno
 import posixpath
 from contextlib import closing

@@ -9,8 +9,6 @@ Syncing a directory doesn't make its own name durable, and losing that name lose
 two directories is atomic, as on a journaling file system, so power loss preserves it in both or in neither.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Callable

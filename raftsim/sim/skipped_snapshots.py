@@ -5,8 +5,6 @@ the run, with fingerprints. `Replay` checks both on a replay of the whole histor
 command that's to blame.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple

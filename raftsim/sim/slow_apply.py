@@ -1,7 +1,5 @@
 """Simulate a server that's slow to apply entries."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.trace.events import APPLY

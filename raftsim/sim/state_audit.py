@@ -6,8 +6,6 @@ To keep their cost linear, a run has a budget of bytes that grows with every req
 time, and a large one at intervals.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ The versions agree if a caller of the previous version can't tell their results 
 state, once upgraded, is the current version's. A server then has the same state whenever it's upgraded.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from contextlib import suppress

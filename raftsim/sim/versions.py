@@ -4,8 +4,6 @@ A server on the previous version also keeps a copy of the current version, which
 The reference checks that copy as it does any other server, and a `VersionPair` compares the two.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final

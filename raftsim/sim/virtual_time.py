@@ -6,8 +6,6 @@ means that an insertion moves few items. Events scheduled for the same time run 
 this module is random.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any

@@ -3,8 +3,6 @@
 Each value is written by exactly one operation, so reading the value proves that the operation took effect.
 """
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections.abc import Iterable
 from dataclasses import dataclass

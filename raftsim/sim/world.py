@@ -6,8 +6,6 @@ its new disk contains the initial configuration, and the other initial servers r
 server starts with an empty log instead, like an agent that has found a running cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from random import Random
 from typing import Final

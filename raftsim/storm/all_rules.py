@@ -1,7 +1,5 @@
 """Checks every rule in a simulation that the swarm doesn't control."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

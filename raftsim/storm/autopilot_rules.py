@@ -1,7 +1,5 @@
 """When autopilot may promote a non-voter, or remove a server at all. Times are by the leader's clock."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import Any
 

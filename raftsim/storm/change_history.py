@@ -1,7 +1,5 @@
 """Records when each membership change in a simulated run started, who confirmed it, and if it was abandoned."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import inf
 

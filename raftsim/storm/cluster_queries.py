@@ -1,7 +1,5 @@
 """Read-only queries about a simulated cluster, such as its leader, its members, and whether it has converged."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from raftsim.raft.config import Config

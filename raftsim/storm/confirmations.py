@@ -1,7 +1,5 @@
 """Records which servers were known to be up after each membership request, based on the replies that they sent."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The faults that the swarm takes from the catalog without knowing them, and one that only the swarm has."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from math import inf

@@ -1,7 +1,5 @@
 """How often each kind of step occurs in one seed's plan. Most seeds omit several kinds entirely."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 from typing import Final

@@ -1,7 +1,5 @@
 """Requires the new quorum to reply after a membership request arrives. Only the server knows that arrival."""
 
-from __future__ import annotations
-
 from raftsim.sim.world import World
 from raftsim.storm.change_history import ChangeHistory
 from raftsim.storm.raft_rules.quorums import is_quorum

@@ -4,8 +4,6 @@ In either tier, a step can wait for a milestone by using its name as the `trigge
 recognizes them, and docs/reference/swarm-plans.md describes them.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 SUBJECT: Final = "subject"  # in a step, the server that reached the milestone

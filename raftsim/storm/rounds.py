@@ -1,7 +1,5 @@
 """Generates the rounds of a storm, without running anything. docs/reference/swarm-plans.md describes the actions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from random import Random

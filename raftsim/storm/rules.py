@@ -5,8 +5,6 @@ bad confirmation alone is far more common. Unlike invariants, rules also read th
 can't be checked on a trace. They never change a run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

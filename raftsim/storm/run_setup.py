@@ -1,7 +1,5 @@
 """The cluster, network, disks, and clients of a swarm run. A plan's `setup` has the values that aren't the default."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from math import inf

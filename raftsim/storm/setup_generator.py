@@ -1,7 +1,5 @@
 """Generates a swarm run's setup from its seed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 from typing import Final

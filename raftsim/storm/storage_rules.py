@@ -1,7 +1,5 @@
 """How a server's log must fit its snapshots, and when a leader may give up on sending one."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.raft.log import Log, SnapshotMeta

@@ -22,8 +22,6 @@ cluster, and `first_calls.py` passes the results to the examples. With a previou
 pytest discovers the plugin automatically once raftsim is installed.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 

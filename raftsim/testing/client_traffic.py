@@ -4,8 +4,6 @@ A request at a random time rarely meets the fault that would break its promise, 
 fault. As in the storm itself, no step asserts anything.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Named settings for a property test's cluster, which stand for scenario keys."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, fields
 from typing import Any, Final, Literal, cast

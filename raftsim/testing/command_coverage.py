@@ -1,17 +1,14 @@
 """Fail a stateful test in which no example had a command acknowledged, because such a test proves nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import wraps
-from typing import Final, TypeVar
+from typing import Final
 from unittest import TestCase
 
 from hypothesis.errors import FailedHealthCheck
 
 # Hypothesis disables random rules in each example, so a few examples without a command are normal.
 _IDLE_EXAMPLES: Final = 50
-_Test = TypeVar("_Test", bound=TestCase)
 
 
 class CommandCoverage:
@@ -29,11 +26,11 @@ class CommandCoverage:
         if self._idle_examples >= _IDLE_EXAMPLES:
             self._check()
 
-    def checking(self, run_test: Callable[[_Test], None]) -> Callable[[_Test], None]:
+    def checking[Test: TestCase](self, run_test: Callable[[Test], None]) -> Callable[[Test], None]:
         """Wrap a test method, so that it fails at the end if all of its examples were idle."""
 
         @wraps(run_test)
-        def run_and_check(test: _Test) -> None:
+        def run_and_check(test: Test) -> None:
             self._idle_examples = 0
             self._is_satisfied = False
             run_test(test)

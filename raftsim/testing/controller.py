@@ -1,7 +1,5 @@
 """Runs both fixtures' requests and membership changes as scenario steps, and checks their history."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import Any, Final
 
@@ -11,7 +9,7 @@ from raftsim.faults.fault import AnyFault
 from raftsim.faults.kinds.processes import Wipe
 from raftsim.local_cluster.cluster import SELECTORS
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.replicated.calls import Call, R
+from raftsim.replicated.calls import Call
 from raftsim.scenario.model.call_outcome import CallOutcome, request_for
 from raftsim.scenario.model.direct_writes import written_value
 from raftsim.scenario.model.membership import Configuration, PeerChange
@@ -94,7 +92,7 @@ class Controller:
 
     # Requests
 
-    async def send(self, call: Call[R], within_s: float) -> CallOutcome[R]:
+    async def send[R](self, call: Call[R], within_s: float) -> CallOutcome[R]:
         if self._target.samples is None:
             raise ClusterError("this cluster runs the default state machine, so pass your class as machine=")
         return CallOutcome.of(await self._send(request_for(call), within_s, call))

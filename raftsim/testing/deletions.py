@@ -1,7 +1,5 @@
 """Tells a variable that the program under test deleted from one that was lost, using a server's recent changes."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Identifies the rules that `derived_rules.py` adds to a test class, without importing msgspec."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:

@@ -1,7 +1,5 @@
 """Derives a stateful test's rules from the type hints of a replicated class."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from textwrap import indent
 from typing import Any, Final

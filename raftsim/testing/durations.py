@@ -1,7 +1,5 @@
 """Converts the durations that tests pass to the fixtures, using the scenario language's grammar."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from raftsim.local_cluster.errors import ClusterError

@@ -1,7 +1,5 @@
 """What a property test's examples did, and which parts of the test therefore proved nothing."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field

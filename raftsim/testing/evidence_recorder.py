@@ -1,7 +1,5 @@
 """Records the evidence of one simulated cluster."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager

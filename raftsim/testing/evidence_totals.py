@@ -1,7 +1,5 @@
 """Adds up the examples' evidence for as long as a test runs. Hypothesis has no hook for the end of a test."""
 
-from __future__ import annotations
-
 import sys
 from collections import defaultdict
 from collections.abc import Iterator

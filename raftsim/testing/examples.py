@@ -3,8 +3,6 @@
 The steps that Hypothesis prints for a failure also run without Hypothesis, so an example may not be in progress.
 """
 
-from __future__ import annotations
-
 import random
 import sys
 from functools import partial

@@ -1,7 +1,5 @@
 """Describes the cluster after a test fails: each server's state, recent faults and elections, and the trace's path."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Turns the arguments of the fixtures' `inject` and `disk` methods into faults from the catalog."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from math import inf

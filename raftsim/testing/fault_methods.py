@@ -1,12 +1,10 @@
 """The methods that inject and repair faults, which both fixtures inherit."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import wraps
 from random import Random
-from typing import Any, ClassVar, TypeVar, Unpack, cast
+from typing import Any, ClassVar, Unpack, cast
 
 from raftsim.faults.fault import AnyFault
 from raftsim.faults.kinds.clocks import SkewClock
@@ -21,10 +19,8 @@ from raftsim.scenario.steps.inject_and_repair import clear_all_but_outages
 from raftsim.testing.durations import to_seconds
 from raftsim.testing.fault_arguments import LINK_FAULTS, DiskOptions, disk_fault, link_fault, named_fault
 
-_Method = TypeVar("_Method", bound=Callable[..., object])
 
-
-def noted(method: _Method) -> _Method:
+def noted[Method: Callable[..., object]](method: Method) -> Method:
     """Pass a method's calls to `_note_call`."""
 
     @wraps(method)
@@ -32,7 +28,7 @@ def noted(method: _Method) -> _Method:
         cluster._note_call(method.__name__, options)
         return method(cluster, *args, **options)
 
-    return cast("_Method", call)
+    return cast("Method", call)
 
 
 class _IsolateHost(Isolate):

@@ -5,8 +5,6 @@ depend on them. If it finds a failure, every example sends those calls. So the c
 reported and saved like any other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import compress

@@ -1,7 +1,5 @@
 """Adapts the fault primitives of live scenarios to the `raftsim_cluster` fixture."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from raftsim.agent.process import RUNNING

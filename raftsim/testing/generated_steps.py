@@ -1,7 +1,5 @@
 """The steps that the strategies in `strategies.py` choose from."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.faults.kinds.links import Isolate

@@ -3,8 +3,6 @@
 Each function does without a private name that this version of Hypothesis lacks, and tells its caller.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from functools import wraps

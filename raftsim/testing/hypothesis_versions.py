@@ -3,8 +3,6 @@
 If a name is missing, a test loses a feature but still runs, and its evidence has a note from `lost_feature`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from pkgutil import resolve_name

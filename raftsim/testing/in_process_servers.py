@@ -4,8 +4,6 @@ These are the usual servers, with real sockets and files, but they start much fa
 can't be paused or lose power.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os
@@ -15,7 +13,7 @@ import time
 from collections.abc import Coroutine
 from concurrent.futures import Future
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from raftsim.agent import ConfigError
 from raftsim.agent.agent import Agent
@@ -28,8 +26,6 @@ from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.server.storage.errors import StorageError
-
-T = TypeVar("T")
 
 STOP_S: Final = 30.0  # long enough for any server to stop, even on a busy machine
 _LOGGER: Final = logging.getLogger("raftsim")
@@ -47,7 +43,7 @@ class ServerLoop:
         self._thread = threading.Thread(target=self._loop.run_forever, name="raftsim servers", daemon=True)
         self._thread.start()
 
-    def submit(self, work: Coroutine[Any, Any, T]) -> Future[T]:
+    def submit[T](self, work: Coroutine[Any, Any, T]) -> Future[T]:
         return asyncio.run_coroutine_threadsafe(work, self._loop)
 
     def close(self) -> None:

@@ -1,7 +1,5 @@
 """Resolves the `machine` setting of a test."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.agent.import_state_machine import GivenMachine, NamedMachine

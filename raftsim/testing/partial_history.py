@@ -4,8 +4,6 @@ That program may write the same variables, so the checks skip the reads that its
 never makes a correct history look incorrect.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from math import inf

@@ -1,7 +1,5 @@
 """Chooses the storms of a property test that has no code of its own, and so can't be confused by any request."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Final
 

@@ -1,22 +1,18 @@
 """A stateful test's invariants on the state of each server's custom state machine."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from contextlib import suppress
 from copy import copy, deepcopy
 from functools import lru_cache, partial
-from typing import Any, Final, NoReturn, TypeVar
+from typing import Any, Final, NoReturn
 
 from raftsim.testing.tested_cluster import TestedCluster
-
-F = TypeVar("F", bound=Callable[[Any, Any], object])
 
 _MARKER: Final = "_raftsim_on_every_replica"
 
 
-def on_every_replica(method: F) -> F:
+def on_every_replica[F: Callable[[Any, Any], object]](method: F) -> F:
     """Mark a method of a `ClusterStateMachine` that asserts something about the state machine.
 
     It receives a server's instance of your class whenever that server has applied a command. The server may be behind

@@ -1,7 +1,5 @@
 """Upgrades and rolls back the servers of a stateful test's example, in the ways that the manual allows."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from random import Random
 from typing import Any, Final

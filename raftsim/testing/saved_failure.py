@@ -3,8 +3,6 @@
 Hypothesis keeps one seed, so it can't delete a step that only sets the timing. `raftsim shrink` also tries other seeds.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 import subprocess

@@ -3,8 +3,6 @@
 Faults at random times rarely get there, because these operations normally last a few milliseconds.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Final
 

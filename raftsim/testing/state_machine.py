@@ -1,7 +1,5 @@
 """A base class for stateful property tests, which saves each failure as a scenario."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

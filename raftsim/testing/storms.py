@@ -3,8 +3,6 @@
 No step asserts anything, so correct servers pass whichever steps the shrinker keeps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from random import Random

@@ -3,8 +3,6 @@
 Hypothesis prints the run's full output for the smallest failing example.
 """
 
-from __future__ import annotations
-
 from typing import Final, Unpack
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The simulated cluster that a property test receives."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from math import ceil
 from typing import Any, Final

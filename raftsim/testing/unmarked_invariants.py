@@ -3,8 +3,6 @@
 This reads the source instead of watching calls, because a helper's caller may not run in every test.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

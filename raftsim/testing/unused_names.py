@@ -1,7 +1,5 @@
 """Finds the attributes and methods of a stateful test that look like settings, hooks, or rules, but have no effect."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import sys

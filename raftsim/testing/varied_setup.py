@@ -3,8 +3,6 @@
 Election timeouts and autopilot keep their defaults. Other options only vary if no condition could observe them.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any, Final, cast
 

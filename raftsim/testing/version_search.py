@@ -1,7 +1,5 @@
 """Searches without a cluster for calls on which two versions of a replicated class disagree."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """Finds the lines of the user's code that a stateful test's warnings point to."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 from collections.abc import Iterable

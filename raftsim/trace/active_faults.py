@@ -8,8 +8,6 @@ A new fault doesn't need a rule here if its events have one of these forms:
 - `disk SERVER NAME SETTING...` lasts until the disk is repaired or replaced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from math import inf

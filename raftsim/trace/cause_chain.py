@@ -1,7 +1,5 @@
 """Follow an event's causes back to the root cause, even in a trace file that doesn't fit in memory."""
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Collection
 

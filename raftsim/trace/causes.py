@@ -10,8 +10,6 @@ it stepped down, so the role change isn't their cause.
 Messages aren't numbered. They're matched by identity, because the delivered object is the same one that was sent.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict, deque
 from collections.abc import Callable
 from dataclasses import dataclass, field

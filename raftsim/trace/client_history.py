@@ -7,8 +7,6 @@ so missing requests can hide a violation, but can never cause one.
 A complete trace records every applied entry. In such a trace, a version that no entry wrote is a phantom value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from heapq import heappop, heappush

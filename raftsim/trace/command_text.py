@@ -8,8 +8,6 @@ Internal commands, such as ACL changes, start with a marker byte and a name. Onl
 commands can contain secrets.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Any, Final

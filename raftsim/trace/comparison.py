@@ -1,7 +1,5 @@
 """Find the first event at which two runs diverge."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import zip_longest

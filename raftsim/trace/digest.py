@@ -1,7 +1,5 @@
 """The digest of a run: 32 hexadecimal digits that match between two runs only if all of their events match."""
 
-from __future__ import annotations
-
 from hashlib import blake2b
 from json.encoder import encode_basestring
 

@@ -1,7 +1,5 @@
 """Convert event subjects to plain data and JSON, with identical results in every process and on every machine."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import fields, is_dataclass

@@ -9,8 +9,6 @@ A shape is one of the following:
 - `object` matches anything.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from operator import call
 from typing import Any, Final

@@ -10,8 +10,6 @@ therefore refer to entries in the WRITE that follows it.
 A received snapshot replaces the server's log at the SYNCED event for the WRITE that contains its last chunk.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Final
 

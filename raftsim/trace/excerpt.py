@@ -1,7 +1,5 @@
 """Shorten a trace for a report by omitting the messages sent during quiet periods."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator
 from dataclasses import fields, replace

@@ -10,8 +10,6 @@ because browsers decompress downloads without renaming them.
 Files are untrusted input. Any error, including an overlong line, raises BadTrace with the line number.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import zlib

@@ -1,7 +1,5 @@
 """Select a trace's highlights: elections, commits, configuration changes, faults, and failed requests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final

@@ -3,8 +3,6 @@
 `MEMBERSHIP_WORDS` in `membership_words.py` describes them. The web UI finds the same ones in `membership_changes.js`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple

@@ -1,7 +1,5 @@
 """The words for membership changes in the web UI, reports, and the dashboard. `sentences.py` has the syntax."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -5,12 +5,10 @@ record. A relayed client request has no cause, because two clients may send iden
 cause.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterator
 from heapq import heappop, heappush
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from raftsim.trace import events
 
@@ -19,8 +17,6 @@ Record = dict[str, Any]  # a parsed trace line
 _MAX_IN_FLIGHT: Final = 1024  # undelivered messages tracked per link
 _MAX_CAUSES: Final = 8192  # recent records per server that can still be referenced as causes
 
-K = TypeVar("K")
-V = TypeVar("V")
 _RelayKey = tuple[str, str, int]  # (sender, receiver, relay ID)
 
 
@@ -80,7 +76,7 @@ class Merge:
         return self._numbers[record["node"]].get(record["cause"])
 
 
-class _Recent(dict[K, V]):
+class _Recent[K, V](dict[K, V]):
     """A dict that evicts its oldest entries."""
 
     def __setitem__(self, key: K, value: V) -> None:

@@ -4,8 +4,6 @@ Events are stored in chapters. Each chapter starts with a checkpoint of the clus
 oldest chapter can therefore be dropped, and a client that connects later still receives a self-contained trace.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """An event in the form that a trace file stores."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -10,8 +10,6 @@ same templates, through the generated `event_words.js`. A template can contain t
   value for equality instead.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache

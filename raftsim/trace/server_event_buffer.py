@@ -7,8 +7,6 @@ long lists are always skipped. Role, log, and commit events are never skipped. A
 replies, unless a client has requested them.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial

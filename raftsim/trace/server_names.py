@@ -1,7 +1,5 @@
 """Map the server IDs in messages and configurations to server names."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 from raftsim.trace.events import DELIVER, SEND

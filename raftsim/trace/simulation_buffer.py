@@ -1,7 +1,5 @@
 """Retain a running simulation's recent events for the web UI."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 

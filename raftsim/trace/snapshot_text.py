@@ -3,8 +3,6 @@
 The default state machine writes MessagePack records, and some of its layers start with a marker byte.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ A web UI client that joins late starts with these events. They include only the 
 web UI shows older entries as part of a snapshot.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Any, Final

@@ -4,8 +4,6 @@ The index is a separate file next to the trace. For each part, it stores the par
 state at that point, expressed as events. The trace itself isn't modified and is complete without the index.
 """
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Callable
 from contextlib import suppress

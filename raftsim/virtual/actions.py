@@ -3,8 +3,6 @@
 They don't use the timers of the program's event loop, because those can't fire while a blocking client holds the loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import inspect

@@ -4,8 +4,6 @@ Unlike other connection pools, a session stores the loop that created it. This i
 private attributes.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import OrderedDict, defaultdict, deque
 from contextlib import ExitStack

@@ -4,8 +4,6 @@ The event loop ends with the run, so such an entry would stay forever, and later
 Other timers must not fire early, because they may be timeouts.
 """
 
-from __future__ import annotations
-
 import asyncio
 from types import FunctionType, MethodType
 from typing import Final

@@ -1,16 +1,12 @@
 """Inspects call stacks to find out where the program is, and whether a debugger has stopped it."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
 from types import FrameType, MethodType
-from typing import Any, Final, TypeVar
-
-T = TypeVar("T")
+from typing import Any, Final
 
 # pdb, ipdb, and PuDB are built on bdb. PyCharm and VS Code use pydevd.
 _DEBUGGER_FILES: Final = ("bdb.py", "pydevd")
@@ -19,7 +15,7 @@ _OWN_PACKAGES: Final = ("raftsim.virtual", "raftsim.testing.virtual")
 _HIDDEN_MODULES: Final = ("raftsim.", "asyncio.base_events", "asyncio.events")
 
 
-def call_program(function: Callable[[], T]) -> T:
+def call_program[T](function: Callable[[], T]) -> T:
     """Call `function`. This frame separates the program from the test runner and any debugger that launched it."""
     return function()
 

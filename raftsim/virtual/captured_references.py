@@ -4,8 +4,6 @@ The garbage collector knows every object that holds such a reference. Those obje
 never runs their code: it avoids `isinstance` and `getattr`, and only uses the methods of built-in types.
 """
 
-from __future__ import annotations
-
 import gc
 from collections import deque
 from collections.abc import Callable, Collection, Iterator

@@ -3,8 +3,6 @@
 Like `captured_references.py`, it never runs that data's code.
 """
 
-from __future__ import annotations
-
 import gc
 import weakref
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ CI runs the virtual-time tests on each of `CHECKED_VERSIONS`. Before the first r
 assumption, so that an incompatible Python fails with an explanation. Importing this module relies on none of them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures.thread
 import datetime as dt

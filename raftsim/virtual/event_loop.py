@@ -1,13 +1,11 @@
 """An asyncio event loop that runs in virtual time, with a simulated clock, selector, and sockets."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable
 from concurrent.futures import Executor, ProcessPoolExecutor
 from contextvars import Context
-from typing import Any, NoReturn, Protocol, Self, TypeVar
+from typing import Any, NoReturn, Protocol, Self
 
 from raftsim.virtual.actions import watch_timer
 from raftsim.virtual.call_stacks import is_asyncio_calling
@@ -16,8 +14,6 @@ from raftsim.virtual.isolation import is_simulated, note_outside_thread, outside
 from raftsim.virtual.socket_selectors import Ready, Selector
 from raftsim.virtual.sockets import Network
 from raftsim.virtual.timeline import Seconds, Timeline
-
-T = TypeVar("T")
 
 
 class TimeSource(Protocol):
@@ -180,7 +176,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
     async def create_datagram_endpoint(self, *_: Any, **__: Any) -> NoReturn:
         raise outside_simulation("create_datagram_endpoint isn't allowed in virtual time: only TCP is simulated")
 
-    def run_in_executor(  # type: ignore[override]
+    def run_in_executor[T](  # type: ignore[override]
         self, executor: Executor | None, func: Callable[..., T], *args: Any
     ) -> asyncio.Future[T]:
         if isinstance(executor, ProcessPoolExecutor):

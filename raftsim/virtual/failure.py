@@ -1,7 +1,5 @@
 """Stops a run in a way that the program's retry loops and asyncio's exception handlers can't ignore."""
 
-from __future__ import annotations
-
 from asyncio import CancelledError
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Ends a blocking retry loop that swallows every exception, such as `while True: try: ... except: continue`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from types import FrameType

@@ -1,7 +1,5 @@
 """Keeps a program inside the simulation. An audit hook rejects any call that would reach the real world."""
 
-from __future__ import annotations
-
 import sys
 import threading
 import warnings

@@ -3,8 +3,6 @@
 Python builds events, conditions, queues, futures, and thread pools on these, so they all wait in virtual time.
 """
 
-from __future__ import annotations
-
 import _thread
 import queue
 import threading

@@ -1,7 +1,5 @@
 """Installs the stand-ins and the other process-wide settings that a run needs, and undoes them afterward."""
 
-from __future__ import annotations
-
 import gc
 import os
 import random

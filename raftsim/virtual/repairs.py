@@ -1,7 +1,5 @@
 """Distinguishes the `VirtualCluster` calls that repair a fault from those that inject one."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """What the standard library's clocks, random numbers, sockets, and threads do in virtual time."""
 
-from __future__ import annotations
-
 import _thread
 import asyncio
 import datetime as dt

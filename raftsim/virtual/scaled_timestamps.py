@@ -3,8 +3,6 @@
 `timeline.py` can't convert them, because an expression such as `int(time.monotonic() * 1000)` returns a plain number.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -4,15 +4,13 @@ The program and the servers have separate event loops, so that the program only 
 while both loops are waiting, until something wakes one of them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import threading
 from collections.abc import Callable, Coroutine
 from functools import partial
 from math import inf
-from typing import Any, Final, NoReturn, TypeVar
+from typing import Any, Final, NoReturn
 from weakref import WeakSet, WeakValueDictionary
 
 from raftsim.virtual.actions import Actions
@@ -26,8 +24,6 @@ from raftsim.virtual.isolation import simulated
 from raftsim.virtual.sockets import Network
 from raftsim.virtual.threads import Threads, Wait, wait
 from raftsim.virtual.timeline import Timeline
-
-T = TypeVar("T")
 
 MAX_BUSY_TURNS: Final = 1_000_000  # maximum number of consecutive busy turns before the run fails
 _FREE_TURNS: Final = 1000  # number of consecutive busy turns that take no virtual time
@@ -79,7 +75,7 @@ class Schedule:
         self._is_advancing = False
         self._is_closing = False
 
-    def run(self, program: Coroutine[Any, Any, T], close_ports: Callable[[], None], check: Callable[[], None]) -> T:
+    def run[T](self, program: Coroutine[Any, Any, T], close_ports: Callable[[], None], check: Callable[[], None]) -> T:
         """Run the program, clean up, call `check` if it succeeded, and return its result or raise the first error."""
 
         async def main() -> T:

@@ -1,7 +1,5 @@
 """Reports which simulated sockets are ready, for event loops and for `select`, `poll`, and `selectors`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from selectors import EVENT_READ, EVENT_WRITE, SelectorKey, SelectSelector
 from typing import Any

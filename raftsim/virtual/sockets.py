@@ -4,8 +4,6 @@ Inside a simulation, `socket.socket()` returns one of these. They work with asyn
 and with blocking clients and servers that run on threads.
 """
 
-from __future__ import annotations
-
 import errno
 import itertools
 import os

@@ -4,8 +4,6 @@ Programs write the wall-clock time to the cluster, so it must be a plain number 
 older timestamps in the future.
 """
 
-from __future__ import annotations
-
 import datetime as dt
 from contextlib import suppress
 from typing import Final

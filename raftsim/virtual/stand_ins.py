@@ -4,8 +4,6 @@ A program can keep a stand-in indefinitely, for example by importing a module du
 to any one run, and looks up the active run on every call.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import threading

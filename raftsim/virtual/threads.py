@@ -4,8 +4,6 @@ Only one thread runs at a time, until it blocks or exits, so the same seed alway
 event loop's thread acts as the scheduler. Threads only ever block in `wait`.
 """
 
-from __future__ import annotations
-
 import logging
 import sys
 import threading

@@ -10,14 +10,12 @@ get a deadline, so the digits below a millisecond identify that reading. A deadl
 was rounded or scaled (as in pyrate-limiter), or if it has random jitter or a fraction of a millisecond.
 """
 
-from __future__ import annotations
-
 import math
 import operator
 import sys
 import time
 from collections.abc import Callable, Iterable
-from typing import Any, ClassVar, Final, Self, TypeVar, cast
+from typing import Any, ClassVar, Final, Self, cast
 
 from raftsim.virtual.clock_callers import (
     ClockCallers,
@@ -28,8 +26,6 @@ from raftsim.virtual.clock_callers import (
 )
 from raftsim.virtual.isolation import note_leak
 from raftsim.virtual.scaled_timestamps import ScaledTimestamps
-
-_Number = TypeVar("_Number", float, int)
 
 _BETWEEN_RUNS_S: Final = 3600.0  # long enough that a run finds an earlier run's leases and cache entries expired
 _LONGEST_DEADLINE_S: Final = 30 * 86_400.0
@@ -66,7 +62,7 @@ class Timeline:
         self._latest_real_s = real_start_s + _LONGEST_DEADLINE_S
         self._earliest_real_s = min(_IMPORTED_S, real_start_s) / 2  # The process started some time before the import.
 
-    def reading(self, kind: type[_Reading], now: _Number) -> _Number:
+    def reading[Number: (float, int)](self, kind: type[_Reading], now: Number) -> Number:
         """Return the current time, which is in the unit of `kind`, as the program should see it."""
         if self.is_running and is_program_reading():
             self._reading_digits.add(_last_digits(now / kind.per_second))
@@ -74,7 +70,7 @@ class Timeline:
             if not self.converts:
                 for variable in self._callers[kind].new_variables():
                     self._inspect(variable, kind, now)
-        return cast("_Number", kind.on(self, now)) if self.converts else now
+        return cast("Number", kind.on(self, now)) if self.converts else now
 
     def _inspect(self, variable: Variable, kind: type[_Reading], now: float) -> None:
         self._first_readings.setdefault(kind, now)

@@ -4,8 +4,6 @@ pytest-timeout and Ctrl-C both raise from a signal handler, at any point in the 
 itself could swallow the exception. `threads.py` watches the program's other threads.
 """
 
-from __future__ import annotations
-
 import _thread
 import signal
 import sys

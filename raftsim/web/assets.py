@@ -1,7 +1,5 @@
 """Load the files in `static/` and define their content types and HTTP headers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache
 from hashlib import blake2b

@@ -4,8 +4,6 @@ Loading seventy modules one at a time would take seconds on a busy machine. A pa
 bundle, because browsers don't import modules from local files.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64encode
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """The interfaces that the web UI uses to control a cluster: scenario steps, time travel, and the clock."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from concurrent.futures import Future
 from typing import Any, Protocol

@@ -3,8 +3,6 @@
 Each action takes a JSON object. It returns a JSON object, a trace, or a future that resolves to either.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from concurrent.futures import Future
 from functools import partial

@@ -4,8 +4,6 @@ Actions require a token. The token is passed in the URL fragment, which browsers
 wouldn't be safe, because other sites could make the browser send it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 import json

@@ -1,18 +1,14 @@
 """Let request handlers await long-running calls, and limit how many calls can be pending."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import Future
 from functools import partial
 from io import IOBase
 from threading import BoundedSemaphore, Thread
-from typing import Any, TypeVar
+from typing import Any
 
 from aiohttp import web
-
-T = TypeVar("T")
 
 
 class PendingCalls:
@@ -21,7 +17,7 @@ class PendingCalls:
     def __init__(self, limit: int) -> None:
         self._free = BoundedSemaphore(limit)  # released from other threads
 
-    async def result(self, call: Callable[..., T | Future[T]], *args: Any) -> T:
+    async def result[T](self, call: Callable[..., T | Future[T]], *args: Any) -> T:
         """Return the result of `call`, awaiting it if it's a future.
 
         Raises HTTPServiceUnavailable if too many calls are pending. Exceptions from the call or its future propagate.
@@ -44,7 +40,7 @@ class PendingCalls:
             raise
 
 
-def in_thread(call: Callable[..., T], *args: Any) -> Future[T]:
+def in_thread[T](call: Callable[..., T], *args: Any) -> Future[T]:
     """Run `call` in a dedicated daemon thread.
 
     Calls can take minutes. The process can exit without waiting for a daemon thread, whereas it would wait for a thread
@@ -56,7 +52,7 @@ def in_thread(call: Callable[..., T], *args: Any) -> Future[T]:
     return result
 
 
-def _work(result: Future[T], call: Callable[[], T]) -> None:
+def _work[T](result: Future[T], call: Callable[[], T]) -> None:
     try:
         result.set_result(call())
     except BaseException as error:  # noqa: BLE001 - the coroutine raises it

@@ -3,8 +3,6 @@
 The Web Worker imports this module, so it must not start processes. Pyodide lacks the modules needed for that.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 

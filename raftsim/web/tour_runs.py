@@ -1,7 +1,5 @@
 """The runs that the guided tour, the decision exercises, and the bundled lectures can request."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

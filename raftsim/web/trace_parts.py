@@ -1,7 +1,5 @@
 """Read a long trace one part at a time. Each part is a self-contained trace that starts with the state so far."""
 
-from __future__ import annotations
-
 import gzip
 import zlib
 from bisect import bisect_left

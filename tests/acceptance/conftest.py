@@ -1,7 +1,5 @@
 """Fixtures for clusters of real processes: a new cluster for each test, or one that the tests of a file share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Clients that record their requests and answers, with times of one clock, for the checkers in raftsim/check."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter, defaultdict

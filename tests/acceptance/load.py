@@ -1,7 +1,5 @@
 """Clients of the operator API that remember every acknowledged write."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator, Sequence

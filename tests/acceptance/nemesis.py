@@ -1,7 +1,5 @@
 """Injects faults into a cluster of processes and repairs them: kill -9, SIGSTOP and partitions, by turns."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """Starts servers as the tests of Nomad's Go package `api` do: a command `nomad`, and a configuration in JSON."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

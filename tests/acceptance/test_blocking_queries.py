@@ -1,7 +1,5 @@
 """Blocking queries of variables on real servers: a read waits for a change."""
 
-from __future__ import annotations
-
 import json
 import time
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Kill and pause live servers under load. No acknowledged write may be lost, and no read may be stale."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Large concurrent list requests must not block the leader for longer than an election timeout."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 Its tests of jobs, client nodes, profiles and schedulers are not here, because raftsim has none.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable, Iterator

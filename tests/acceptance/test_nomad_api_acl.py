@@ -1,7 +1,5 @@
 """The requests and assertions of the tests of Nomad's Go package `api` for tokens, policies and roles."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from uuid import UUID, uuid4
 

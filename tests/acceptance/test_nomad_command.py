@@ -1,7 +1,5 @@
 """The installed `nomad` CLI behaves the same against raftsim as against Nomad 1.11.3."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

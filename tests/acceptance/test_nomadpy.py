@@ -1,7 +1,5 @@
 """nomadpy, a typed port of Nomad's Go client, drives three servers that answer as with raft protocol 3."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """The OpenAPI document is valid and complete, and three real servers answer as it describes."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

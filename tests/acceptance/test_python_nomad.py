@@ -1,7 +1,5 @@
 """python-nomad, a client library for Nomad, reads and changes the cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

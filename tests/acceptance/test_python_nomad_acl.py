@@ -1,7 +1,5 @@
 """python-nomad, a client library for Nomad, in a cluster with ACLs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """python-nomad, a client library for Nomad, reads the state of agents and of their members."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from typing import Any

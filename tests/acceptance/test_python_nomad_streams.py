@@ -1,7 +1,5 @@
 """python-nomad, a client library for Nomad, follows the event stream. `raftsim monitor` follows the log of a server."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Saves and restores snapshots on real servers, and checks the responses and the state of the cluster afterwards."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable

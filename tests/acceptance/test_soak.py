@@ -1,7 +1,5 @@
 """Kill, pause, and partition servers under load from 32 clients with sessions, then check the client history."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -1,7 +1,5 @@
 """Test `raftsim why` on live servers. It must raise no false alarms under load, and must identify a broken server."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

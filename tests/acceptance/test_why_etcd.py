@@ -1,7 +1,5 @@
 """Test `raftsim why` and `raftsim twin` on real etcd clusters with faults."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable, Iterator, Mapping

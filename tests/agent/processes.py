@@ -1,7 +1,5 @@
 """Runs raftsim as a separate process and waits for its output."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

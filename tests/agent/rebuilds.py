@@ -1,7 +1,5 @@
 """Real agents for tests that destroy a cluster and bootstrap another on the same addresses."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

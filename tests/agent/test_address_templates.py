@@ -1,7 +1,5 @@
 """Tests for go-sockaddr templates in addresses."""
 
-from __future__ import annotations
-
 import socket
 from types import SimpleNamespace
 from typing import Self

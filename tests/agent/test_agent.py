@@ -1,7 +1,5 @@
 """A real agent applies the configured limits to slow HTTP clients."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack

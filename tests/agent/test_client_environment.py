@@ -1,7 +1,5 @@
 """The environment variables that keep requests to local clusters away from proxies and other clusters."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.agent.client_environment import client_environment, reach_loopback

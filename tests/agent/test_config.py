@@ -1,7 +1,5 @@
 """Tests for configuration defaults, interdependent keys, and reloads."""
 
-from __future__ import annotations
-
 import json
 import socket
 from dataclasses import replace

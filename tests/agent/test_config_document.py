@@ -1,7 +1,5 @@
 """Tests of the configuration in /v1/agent/self: it has every key that Nomad's clients use."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test that an accepted setting either takes effect or causes a warning that says why it doesn't."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

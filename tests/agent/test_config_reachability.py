@@ -1,7 +1,5 @@
 """Tests for settings that would keep other servers from reaching an agent."""
 
-from __future__ import annotations
-
 import socket
 from typing import Any
 

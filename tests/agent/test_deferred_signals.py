@@ -1,7 +1,5 @@
 """Signals are deferred until it's safe to shut down."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The agent uses files only through the file system port, so that a simulated agent never reaches the real disk."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

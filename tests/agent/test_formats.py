@@ -1,7 +1,5 @@
 """Tests for the configuration formats: equivalence, line numbers, and invalid files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

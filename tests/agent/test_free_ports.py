@@ -1,7 +1,5 @@
 """Finding and reserving free ports."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

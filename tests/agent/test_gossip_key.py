@@ -1,7 +1,5 @@
 """Live agents with `server.encrypt`: servers without the key can't join, and a running cluster can adopt a key."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import signal

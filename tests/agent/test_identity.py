@@ -1,7 +1,5 @@
 """Tests for a server's identity and its cluster's initial configuration."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """Tests for `raftsim.machine`: import errors, and logs that contain another state machine's commands."""
 
-from __future__ import annotations
-
 import sys
 from functools import partial
 from importlib import import_module

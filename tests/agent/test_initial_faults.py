@@ -1,7 +1,5 @@
 """The faults and settings that an agent reads from faults.json at startup."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Servers in different regions never become members of the same cluster, no matter how they're joined.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Tests for the agent's log: line format, levels, followers, bounded buffers, and threads."""
 
-from __future__ import annotations
-
 import io
 import json
 import logging

@@ -1,7 +1,5 @@
 """Tests that run agents as real processes and check their output, exit codes, and startup errors."""
 
-from __future__ import annotations
-
 import json
 import os
 import resource

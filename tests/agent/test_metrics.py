@@ -1,7 +1,5 @@
 """Tests for a server's per-interval and total metrics."""
 
-from __future__ import annotations
-
 import gc
 from typing import Any
 

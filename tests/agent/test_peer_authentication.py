@@ -1,7 +1,5 @@
 """A server with ACLs only has peers that it can authenticate."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, nullcontext

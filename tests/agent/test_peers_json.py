@@ -1,7 +1,5 @@
 """Tests for the effect of peers.json on a server's data."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -3,8 +3,6 @@
 The agents run on a simulated file system and open no sockets, so each case supplies the outcome of discovery.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator, Callable
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Tests of processes that are identified by pid and start time."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Tests that an agent's output never blocks it, and that every line is either written or counted."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -1,7 +1,5 @@
 """A live agent with data from an earlier cluster never joins a new cluster on the same addresses."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from contextlib import ExitStack

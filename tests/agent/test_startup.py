@@ -1,7 +1,5 @@
 """How a server starts, for each combination of settings and stored data."""
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import replace
 

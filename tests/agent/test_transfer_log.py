@@ -1,7 +1,5 @@
 """The log lines about followers that are catching up."""
 
-from __future__ import annotations
-
 import logging
 
 import pytest

@@ -1,7 +1,5 @@
 """The CLI's HTTP client: response formats, and connections that are reused, closed, or lost."""
 
-from __future__ import annotations
-
 import os
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """Ctrl-C can arrive at any point in a request, and must not leave an object that prints a traceback later."""
 
-from __future__ import annotations
-
 import gc
 import http.client
 import sys

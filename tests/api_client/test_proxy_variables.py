@@ -1,7 +1,5 @@
 """Commands behind an HTTP proxy. The server names don't resolve, so only the loopback proxy is contacted."""
 
-from __future__ import annotations
-
 import base64
 
 import pytest

@@ -1,7 +1,5 @@
 """Test that an install hint fits the environment and never asks an index for raftsim."""
 
-from __future__ import annotations
-
 import runpy
 import sys
 import tomllib

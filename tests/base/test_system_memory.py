@@ -1,7 +1,5 @@
 """Test the memory usage that `runtime.sys_bytes` reports."""
 
-from __future__ import annotations
-
 import mmap
 
 from raftsim.base import system

@@ -1,7 +1,5 @@
 """Control characters never reach the terminal, whichever code prints them."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Run the catch-up benchmark at a tiny scale, and check how it reports results."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from dataclasses import asdict, replace

@@ -1,7 +1,5 @@
 """Test the gRPC codec against an independent server, and with responses split at arbitrary points."""
 
-from __future__ import annotations
-
 import importlib
 import itertools
 import struct

@@ -1,7 +1,5 @@
 """Test the benchmarks' building blocks: HTTP message parsing, the load generator, options, and tables."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import json

@@ -1,7 +1,5 @@
 """Run every benchmark at a tiny scale, and check that it reports results and cleans up after itself."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """The swarm benchmark compares two checkouts, and only if they produce the same runs."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Each command detects a custom state machine whose snapshot omits part of its state."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

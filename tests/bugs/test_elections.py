@@ -1,7 +1,5 @@
 """Regression tests for known election bugs."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Callable
 from contextlib import suppress

@@ -6,8 +6,6 @@ A broken run is an ordinary run with an injected violation. Either it starts wit
 clients have an invalid history. `raftsim explore` checks states instead of events, so it gets an invalid state.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

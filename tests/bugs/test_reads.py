@@ -1,7 +1,5 @@
 """Regression tests for known lease bugs."""
 
-from __future__ import annotations
-
 from raftsim.raft.messages import TimeoutNow
 from raftsim.raft.roles import LEADER
 from tests.raft.harness import Cluster

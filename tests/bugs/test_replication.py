@@ -1,7 +1,5 @@
 """Regression tests for known replication, membership, and client bugs."""
 
-from __future__ import annotations
-
 from raftsim.machine.sessions import Sessions, register_command, session_command
 from raftsim.machine.variable_commands import put_command
 from raftsim.machine.variables import Variables

@@ -1,7 +1,5 @@
 """A server that lost its disk and kept its name (B44): its replies do not count until it has caught up."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.server.requests import OK

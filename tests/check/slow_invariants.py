@@ -3,8 +3,6 @@
 It checks the checkers: it shares no code with them, so both must find the same violations.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 from typing import Any
 

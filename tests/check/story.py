@@ -1,7 +1,5 @@
 """Builds traces by hand, event by event, of a cluster that never ran, and gives them to the checkers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Tests that every invariant has a trace that violates it, and is reported as checked only once it's exercised."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.check.all_checkers import INVARIANTS

@@ -1,7 +1,5 @@
 """Traces for the invariants of commitment and durability."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.check.commitment import Durability

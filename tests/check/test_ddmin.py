@@ -1,7 +1,5 @@
 """Delta debugging: the result still fails, and every item in it is needed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from hypothesis import given

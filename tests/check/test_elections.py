@@ -1,7 +1,5 @@
 """Traces for the invariants of elections: votes, candidates, leaders and leadership transfers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Traces for the invariants of logs, of their order, and of snapshots."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import of

@@ -1,7 +1,5 @@
 """Traces of membership changes, including those that break the invariants of elections."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import Change, enter_joint, leave_joint, of, simple

@@ -1,7 +1,5 @@
 """Traces for the invariant of messages."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.messages import Append, AppendReply, VoteReply

@@ -1,7 +1,5 @@
 """Traces for the invariant that queues are bounded."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.log import HardState, Restored

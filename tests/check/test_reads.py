@@ -1,7 +1,5 @@
 """Traces for the invariant of linearizable reads."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.server.requests import Outcome, Query

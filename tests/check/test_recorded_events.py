@@ -1,7 +1,5 @@
 """Tests that `raftsim judge` checks any Raft implementation's trace, as far as the recorded events allow."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.check.recorded_events import RecordedRun

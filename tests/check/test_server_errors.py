@@ -1,7 +1,5 @@
 """Traces for the invariant that no exception escapes a server."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.trace.events import ERROR, HALT

@@ -1,7 +1,5 @@
 """Test that the brute-force log checker finds violations, including in compacted logs."""
 
-from __future__ import annotations
-
 from raftsim.raft.log import Entry, HardState, Restored
 from raftsim.raft.output import Chunk, Write
 from raftsim.trace.events import START, SYNCED, WRITE, Event

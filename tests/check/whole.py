@@ -5,8 +5,6 @@ single message have no such form (up-to-date votes, message sanity, durable befo
 exceptions, and reads, whose events do not name their beginning.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A cluster from `raftsim cluster start`, for tests that attach to it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -10,8 +10,6 @@ The program is a session leader with this terminal as its controlling terminal, 
 real signals. To test job control, run `SHELL` and type commands into it.
 """
 
-from __future__ import annotations
-
 import copy
 import os
 import pty

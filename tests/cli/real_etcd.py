@@ -1,7 +1,5 @@
 """Real etcd servers on free ports of the loopback interface, for tests that are skipped where etcd is not installed."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

@@ -4,8 +4,6 @@ They use fixed ports and must not reach other hosts, so they run in a network na
 command `APART` of tests/http/acl/nomad.py starts a module there.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """A server that answers with given bytes, for responses that `stub.py` does not send."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """A server with scripted answers on a real socket."""
 
-from __future__ import annotations
-
 import json
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer

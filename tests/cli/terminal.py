@@ -3,8 +3,6 @@
 `COMMAND` starts a new interpreter instead.
 """
 
-from __future__ import annotations
-
 import os
 import pty
 import subprocess

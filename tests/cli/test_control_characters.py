@@ -1,7 +1,5 @@
 """Commands escape the control characters in their input, but pass data to other programs unchanged."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Input past a limit is a user error that states the limit."""
 
-from __future__ import annotations
-
 import gzip
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every JSON key or value that users also see as text has a display label."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 

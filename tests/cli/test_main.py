@@ -1,7 +1,5 @@
 """How commands exit: exit codes, output streams, and no traceback for any error."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

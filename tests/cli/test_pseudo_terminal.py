@@ -1,7 +1,5 @@
 """The pseudo-terminal that other tests rely on to notice a terminal that wasn't restored."""
 
-from __future__ import annotations
-
 import shlex
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Light commands don't import the server or the simulator."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """What commands look like in a real pseudo-terminal: their width, their colors, and the pager."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Arguments and output for programs are the same data in every locale."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

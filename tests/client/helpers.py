@@ -1,7 +1,5 @@
 """A scripted server and a raw connection for the tests of the client."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable

@@ -1,7 +1,5 @@
 """Tests of the client against live servers on real sockets."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from functools import partial

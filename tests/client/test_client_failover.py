@@ -1,7 +1,5 @@
 """The client's long waits under faults and cancellation, tested with a simulated cluster in virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import AsyncIterator, Callable

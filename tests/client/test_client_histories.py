@@ -1,7 +1,5 @@
 """A client never uses a session on a server of another history, which may have issued the same ID to another client."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.client import Client, Unknown

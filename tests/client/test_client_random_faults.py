@@ -1,7 +1,5 @@
 """One client under random faults and cancellations. `python -m tests.search client` runs fresh seeds."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from random import Random

@@ -1,7 +1,5 @@
 """Tests of which requests the client retries, using a scripted server."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import closing, suppress

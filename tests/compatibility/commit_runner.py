@@ -1,7 +1,5 @@
 """Runs an earlier commit's code from `git archive`, and collects the files that it writes."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -3,8 +3,6 @@
 `python -m tests.compatibility.interface DIRECTORY` records this version's interface, as record_commit.py does.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 import re
@@ -14,6 +12,7 @@ from pathlib import Path
 from typing import Any, is_typeddict
 
 import raftsim.http
+from raftsim.base.signatures import signature_of
 from tests.cli.golden import helps
 from tests.docs.python_api import MODULES, PRIVATE_CONSTRUCTORS, public_members, public_objects
 
@@ -70,7 +69,7 @@ def python_parameters(value: Any) -> list[str]:
     function = value.__init__ if inspect.isclass(value) else value
     if not (inspect.isfunction(function) or inspect.ismethod(function)):
         return []
-    parameters = inspect.signature(function).parameters.values()
+    parameters = signature_of(function).parameters.values()
     named = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
     return [parameter.name for parameter in parameters if parameter.kind in named and parameter.name != "self"]
 

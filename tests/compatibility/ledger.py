@@ -1,7 +1,5 @@
 """The plain class whose commands, results, and snapshots are stored. Changing it would invalidate the recordings."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """Prints messages of every kind between servers, as this version sends them."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections import Counter

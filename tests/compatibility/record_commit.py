@@ -3,8 +3,6 @@
 The commit's own code, from `git archive`, writes every file and describes its contents. See README.md.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Records the formats that 0.5.0 added. record_commit.py calls this, and test_stored_since_0_5.py reads the data."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

@@ -1,7 +1,5 @@
 """Records the formats that 0.6.0 added. record_commit.py calls this, and test_stored_since_0_6.py reads the data."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

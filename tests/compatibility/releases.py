@@ -1,7 +1,5 @@
 """The commit of each release, and its files from the git history."""
 
-from __future__ import annotations
-
 import subprocess
 import tarfile
 from io import BytesIO

@@ -1,7 +1,5 @@
 """Two versions of a plain class, whose snapshot is stored. Changing either would invalidate the recordings."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from raftsim.replicated import Replicated, command

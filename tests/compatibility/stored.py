@@ -1,7 +1,5 @@
 """Access to the stored data of earlier releases, and to the commands that read it."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import tarfile

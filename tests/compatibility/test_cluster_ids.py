@@ -1,7 +1,5 @@
 """Clusters keep their ID through an upgrade, and servers with and without unique IDs can bootstrap together."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Servers from the last release without histories can be upgraded, and can't disturb a recovered cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path

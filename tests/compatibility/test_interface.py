@@ -1,7 +1,5 @@
 """This version has the commands, options, routes, parameters, and Python names of the latest release."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """Servers of an earlier release and of this one are one cluster during an upgrade: each reads the other's messages."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

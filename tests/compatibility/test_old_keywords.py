@@ -1,7 +1,5 @@
 """Saved scenarios that contain `calm` or `mend` still load, and raftsim writes the current keywords instead."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.faults.kinds.slow_apply import SlowApply

@@ -1,7 +1,5 @@
 """The examples in the latest release's manual still work, with warnings as errors. `manuals/` has the parts."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An upgrade under load: servers of an earlier release and of this one are one cluster, and lose nothing."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """This version and the last release with peer protocol 8 exchange snapshots and backups."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import re

@@ -1,7 +1,5 @@
 """This version reads all the data that earlier commits stored. record_commit.py recorded it; see README.md."""
 
-from __future__ import annotations
-
 import json
 import re
 import tarfile

@@ -1,7 +1,5 @@
 """This version reads all data that an earlier release has stored."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

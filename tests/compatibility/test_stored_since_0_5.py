@@ -1,7 +1,5 @@
 """The recordings contain each format that 0.5.0 added, and this version reads it. See record_since_0_5.py."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from pathlib import Path

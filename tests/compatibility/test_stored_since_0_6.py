@@ -1,7 +1,5 @@
 """The recordings contain each format that 0.6.0 added, and this version reads it. See record_since_0_6.py."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import asdict

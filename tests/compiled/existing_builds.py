@@ -1,7 +1,5 @@
 """A pytest plugin that links the existing compiled builds into the tests' empty state directory. Load it with `-p`."""
 
-from __future__ import annotations
-
 from raftsim.cli.compiled_form import builds_directory
 
 _BUILDS = builds_directory()  # Plugins from `-p` are imported before the tests are isolated.

@@ -1,7 +1,5 @@
 """A pytest plugin that runs tests on the compiled build, for `nox -s compiled`."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.cli.compiled_form import builds_directory

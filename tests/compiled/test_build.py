@@ -1,7 +1,5 @@
 """Test creating the compiled build, and that it's only used with matching sources that aren't imported yet."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import shlex

@@ -1,7 +1,5 @@
 """The compiled event queue's binary search returns the same index as `bisect`."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from math import inf, nextafter
 

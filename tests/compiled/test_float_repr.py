@@ -1,7 +1,5 @@
 """The compiled build formats timestamps exactly as `repr` does, because they're part of the swarm's digest."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from importlib import import_module

@@ -1,7 +1,5 @@
 """Simulations still run if the compiled build can't be loaded."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

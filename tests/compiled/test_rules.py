@@ -1,7 +1,5 @@
 """Compiled modules avoid constructs that behave differently under mypyc."""
 
-from __future__ import annotations
-
 import ast
 import importlib
 import sys

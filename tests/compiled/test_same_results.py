@@ -3,8 +3,6 @@
 The first run compiles into the state directory, which takes minutes. Later runs reuse it until the sources change.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Generated C files are merged in order, and only cold functions lose their optimization."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Every way in which an implementation may differ from the agent tier. docs/reference/interfaces.md summarizes them."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from raftsim.faults.catalog import FAULTS

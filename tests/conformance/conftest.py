@@ -1,7 +1,5 @@
 """Runs a test's body against each interface."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

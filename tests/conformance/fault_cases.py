@@ -1,7 +1,5 @@
 """Inject every fault in the catalog into a follower, end it with each of its repairs, and observe that server."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import fields
 from functools import partial

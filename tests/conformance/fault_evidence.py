@@ -1,7 +1,5 @@
 """Evidence that a fault struck, and that its repair ended it. Most faults leave their server up to date either way."""
 
-from __future__ import annotations
-
 from math import nan
 
 from raftsim.faults.kinds.clocks import ClockFault

@@ -1,7 +1,5 @@
 """Generate the faults under which the tiers' membership requests are compared. The leader is always n1."""
 
-from __future__ import annotations
-
 from itertools import combinations, permutations
 from math import inf
 

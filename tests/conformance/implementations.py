@@ -1,7 +1,5 @@
 """Adapters that send any request, fault, or repair to both tiers of simulation and both fixtures."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import closing, contextmanager

@@ -3,8 +3,6 @@
 Neither has a timeout for each request, so they ignore `within`.
 """
 
-from __future__ import annotations
-
 import json
 from contextlib import redirect_stdout
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Send every membership operation, and observe the response and the resulting configuration."""
 
-from __future__ import annotations
-
 import json
 from itertools import product
 

@@ -1,7 +1,5 @@
 """Send one membership request to a faulty cluster, and observe the response and what the cluster can do afterward."""
 
-from __future__ import annotations
-
 import json
 import signal
 from collections.abc import Callable

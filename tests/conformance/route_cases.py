@@ -1,7 +1,5 @@
 """Send every method of every route, and observe the status and the shape of each response."""
 
-from __future__ import annotations
-
 import json
 import re
 from functools import partial

@@ -3,8 +3,6 @@
 Every adapter has the methods of `PythonCluster`. Requests return "ok", "refused", or "unknown".
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import json

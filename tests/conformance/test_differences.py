@@ -1,7 +1,5 @@
 """Each interface behaves as the table in docs/reference/interfaces.md says."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.faults.kinds.links import Cut

@@ -3,8 +3,6 @@
 A suite drives one cluster through many cases. For each, it calls `observe` with a function that returns a set of facts.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

@@ -4,8 +4,6 @@ The same seed elects different leaders in the two tiers. So they agree if each f
 by the other one, with any of the first seeds.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import product
 from typing import get_args

@@ -3,8 +3,6 @@
 A busy machine can cause an election at any time, so requests that should succeed are retried.
 """
 
-from __future__ import annotations
-
 from itertools import count
 
 import pytest

@@ -1,7 +1,5 @@
 """Parses the files of docs/deploy and checks that every option and key in them exists."""
 
-from __future__ import annotations
-
 import configparser
 import os
 import re

@@ -3,8 +3,6 @@
 The demo uses the default ports, so stop any other cluster first.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -6,8 +6,6 @@ other numbers and the digests of runs must be equal. Roles and truth values also
 as often as on the page: the page shows one leader, so the output must have one leader.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 

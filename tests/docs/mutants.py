@@ -1,7 +1,5 @@
 """Generate the list of mutants. Run `python -m tests.docs.mutants` to update the page."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter

@@ -13,8 +13,6 @@ The runner ignores all other blocks. In output, `…` matches any text within a 
 number of lines. Blocks inside an HTML comment run like any other, which keeps setup and cleanup out of sight.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -5,8 +5,6 @@ default ports back into the output. NOMAD_ADDR and the proxy variables point to 
 clients to the cluster that it started.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import re
@@ -22,7 +20,6 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from raftsim.agent.free_ports import reserve
 from raftsim.local_cluster.cluster import LocalCluster
@@ -203,11 +200,8 @@ class Player:
         }
 
 
-P = TypeVar("P", bound=Player)
-
-
 @contextmanager
-def player(
+def player[P: Player](
     directory: Path, kind: type[P], installation: Installation, *, uses_default_address: bool = False
 ) -> Iterator[P]:
     """A player for one page. Raises AssertionError if the page left a program running or reached the decoy.

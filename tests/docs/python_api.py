@@ -4,8 +4,6 @@ The page has each name's docstring and a summary of each member, so that it's us
 `raftsim guide`. For the site, `.ci/mkdocs_hooks.py` has mkdocstrings render the same names and members in full.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Iterator
@@ -14,6 +12,7 @@ from importlib import import_module
 from textwrap import fill
 from typing import Any, Protocol, is_typeddict
 
+from raftsim.base.signatures import signature_of
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.testing import RaftsimCluster
 from tests.docs.tables import REFERENCE
@@ -203,7 +202,7 @@ def _call(name: str, function: Any) -> str:
     """Return a signature without types or complex defaults, whose text depends on the Python version."""
     parameters = [
         parameter.replace(annotation=parameter.empty, default=_shown_default(parameter.default))
-        for parameter in inspect.signature(function).parameters.values()
+        for parameter in signature_of(function).parameters.values()
         if parameter.name != "self"
     ]
     signature = str(inspect.Signature(parameters)).replace("=Ellipsis", "=...")

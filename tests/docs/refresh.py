@@ -5,8 +5,6 @@ Without a page it updates the tables of steps and faults in the reference of the
 Output that still matches stays unchanged. Review the diff before you commit it: the surrounding text must still fit.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory

@@ -1,7 +1,5 @@
 """Generate the lists of tested and untested repairs. Run `python -m tests.docs.repairs` to update the page."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Generate the list of bundled scenarios. Run `python -m tests.docs.scenarios` to update the page."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from textwrap import fill

@@ -3,8 +3,6 @@
 Both write to a pseudo-terminal, so that commands print the same output as for a user.
 """
 
-from __future__ import annotations
-
 import os
 import pty
 import re

@@ -1,7 +1,5 @@
 """Generate the tables of steps and faults in the scenario language reference from their definitions."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

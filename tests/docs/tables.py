@@ -1,7 +1,5 @@
 """Reads the tables of a page, so that tests can compare them with the code."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from pathlib import Path

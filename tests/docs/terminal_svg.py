@@ -4,8 +4,6 @@ The animation uses only CSS, because GitHub doesn't run scripts in images. Each 
 with the times when it's visible, which keeps the file small.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

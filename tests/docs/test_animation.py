@@ -1,7 +1,5 @@
 """The README's animation shows the whole story, reveals nothing about its machine, and can still be recorded."""
 
-from __future__ import annotations
-
 import xml.etree.ElementTree as ET
 from pathlib import Path
 

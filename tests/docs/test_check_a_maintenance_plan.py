@@ -1,7 +1,5 @@
 """Check the manual's tables of runbook steps, operator shorthand, and example plans."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The command reference agrees with the commands' help, exit codes and environment variables."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

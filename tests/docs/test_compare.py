@@ -1,7 +1,5 @@
 """Test that compare.py accepts the permitted differences and detects all others."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.docs.compare import agrees

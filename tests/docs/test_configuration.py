@@ -1,7 +1,5 @@
 """The configuration reference lists every key with its range, default and command-line option."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 The Pythons of conda and uv are built for old systems, and lack functions of the standard library.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

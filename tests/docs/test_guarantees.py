@@ -1,7 +1,5 @@
 """Every promise on the guarantees page cites checks that exist."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.agent_swarm.oracle import results

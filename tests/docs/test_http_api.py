@@ -1,7 +1,5 @@
 """The HTTP API reference lists every endpoint, parameter, header and outcome of the code."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Every link in the documents has a target, the index lists every page, and no line of prose is too long."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

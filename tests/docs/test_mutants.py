@@ -1,7 +1,5 @@
 """The mutants page lists every mutant in the catalog."""
 
-from __future__ import annotations
-
 from tests.docs.mutants import PAGE, text
 
 

@@ -1,7 +1,5 @@
 """Check that the comparison with Nomad is right about which commands raftsim has."""
 
-from __future__ import annotations
-
 import re
 
 from tests.cli.golden import helps

@@ -1,7 +1,5 @@
 """Run the examples in the README and the manual, and compare their output with the page."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test that play.py runs a page's commands and reports mismatched output."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The Python API reference matches the docstrings, and no public name is missing from it."""
 
-from __future__ import annotations
-
 import re
 
 from tests.docs.pages import PAGES, REPOSITORY

@@ -1,7 +1,5 @@
 """The table of Raft's rules is complete, and each row's mutant fails that row's check."""
 
-from __future__ import annotations
-
 import re
 from contextlib import closing
 from dataclasses import replace

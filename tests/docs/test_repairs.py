@@ -1,7 +1,5 @@
 """The manual marks every repair that `raftsim explain` can print as tested or untested."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.ops.logs.diagnosis.advice import printable_repairs

@@ -1,7 +1,5 @@
 """The page on report data lists every key."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import is_dataclass
 from typing import Any, get_args, get_type_hints

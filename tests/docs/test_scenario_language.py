@@ -1,7 +1,5 @@
 """The scenario language reference matches the keys, steps, defaults, and limits in the code."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 
 import pytest

@@ -1,7 +1,5 @@
 """The page of bundled scenarios lists each scenario once and matches the files."""
 
-from __future__ import annotations
-
 from tests.docs.scenarios import FOLDER, PAGE, SECTIONS, text
 
 

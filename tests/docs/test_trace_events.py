@@ -1,7 +1,5 @@
 """The trace reference lists every kind of event and every invariant."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 from raftsim.check.all_checkers import INVARIANTS

@@ -1,7 +1,5 @@
 """The version is written in one place, `raftsim.__version__`, and the changelog agrees with it."""
 
-from __future__ import annotations
-
 import re
 
 from raftsim import __version__

@@ -1,7 +1,5 @@
 """Every fault in the catalog works in each place that's derived from the catalog."""
 
-from __future__ import annotations
-
 import json
 import runpy
 from random import Random

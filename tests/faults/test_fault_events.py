@@ -1,7 +1,5 @@
 """Reports, the shrinker's meter, the counter, and checkpoints agree on when a fault starts and ends."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

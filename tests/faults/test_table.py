@@ -1,7 +1,5 @@
 """Overlapping faults."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.faults.kinds.clocks import SkewClock

@@ -5,8 +5,6 @@ signals and exit code behave as in a separate process. The PID and other file de
 those, or the start itself, run the real command. plugin.py also forks the agents of local clusters.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Start a local cluster's agents from the fork server. Each agent still has its own PID, sockets, and files."""
 
-from __future__ import annotations
-
 import marshal
 import os
 import signal

@@ -1,7 +1,5 @@
 """A pytest plugin that forks the agents of local clusters, except in tests marked `unforked`."""
 
-from __future__ import annotations
-
 import os
 import sys
 

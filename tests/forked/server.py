@@ -1,7 +1,5 @@
 """Forks a process for each command that client.py or agents.py asks for, until stdin is closed."""
 
-from __future__ import annotations
-
 import atexit
 import gc
 import importlib

@@ -1,7 +1,5 @@
 """Forked commands have the same output and exit codes as real ones."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Bugs in the optional features, each as a change to full_raft.py, with the invariant that catches it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 FULL_RAFT = Path(__file__).with_name("full_raft.py")

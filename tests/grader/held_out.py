@@ -1,7 +1,5 @@
 """Bugs in Rafts that share no code with my_raft.py."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Classic bugs and optimizations. Each is a string in my_raft.py and its replacement."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 MY_RAFT = Path(__file__).with_name("my_raft.py")

@@ -1,7 +1,5 @@
 """Assemble the JavaScript implementation into a program that `raftsim test` can run."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """MIT lab solutions. Each is a sequence that alternates strings in lab_solution/raft.go with their replacements."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 RIGHT = Path(__file__).with_name("lab_solution") / "raft.go"

@@ -1,7 +1,5 @@
 """Differently shaped Rafts, so that the fault schedule isn't tuned to one. Each bug in injected_bugs.py fits all."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path

@@ -4,8 +4,6 @@ A seed determines each attack. Only an attack marked as harmless may get a succe
 means that a server accepted an invalid request.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Real servers receive malformed input on both ports and keep working: same leader, same members, no errors."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import re

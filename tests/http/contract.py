@@ -3,8 +3,6 @@
 They show what the node is asked, and what cases/*.yaml, with real servers, does not have already.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """A fake agent with scripted outcomes, and an HTTP client that returns exact bytes."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import AsyncGenerator, Callable, Collection, Iterable, Iterator, Mapping

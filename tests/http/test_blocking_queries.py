@@ -1,7 +1,5 @@
 """Blocking queries: the request that the node gets for each `index` and `wait`."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.http.http_server import HttpServer

@@ -3,8 +3,6 @@
 Each call to `tick` simulates one second.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import random

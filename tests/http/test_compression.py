@@ -1,7 +1,5 @@
 """Compressed responses, and long bodies as a chunk."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import zlib

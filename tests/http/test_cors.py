@@ -1,7 +1,5 @@
 """Check that only the variable endpoints allow cross-origin reads."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

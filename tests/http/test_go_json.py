@@ -1,7 +1,5 @@
 """JSON as Go's encoders and decoders write and read it."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Booleans, integers, durations, and quoted strings are parsed and formatted as in Go."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

@@ -1,7 +1,5 @@
 """Test connection reuse, pipelining, half-closing, disconnects, and server shutdown."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable

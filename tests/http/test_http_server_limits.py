@@ -1,7 +1,5 @@
 """Check that oversized and malformed requests get a clear error, never reach the agent, and aren't logged."""
 
-from __future__ import annotations
-
 import asyncio
 from unittest.mock import Mock
 

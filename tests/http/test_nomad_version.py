@@ -1,7 +1,5 @@
 """The HTTP API spells development versions so that hashicorp/go-version can parse them."""
 
-from __future__ import annotations
-
 import json
 from urllib.request import urlopen
 

@@ -1,7 +1,5 @@
 """Check that other sites are rejected, and that other programs can use any name for a server on another machine."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

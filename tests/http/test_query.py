@@ -1,7 +1,5 @@
 """Query strings and the targets of requests, parsed as in Go."""
 
-from __future__ import annotations
-
 from urllib.parse import unquote_to_bytes
 
 import pytest

@@ -1,7 +1,5 @@
 """A request for another region is handled by a server in that region."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator

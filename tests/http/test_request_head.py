@@ -1,7 +1,5 @@
 """Test the requests that are rejected before they reach a handler."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.http.http_server import HttpServer

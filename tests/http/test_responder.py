@@ -1,7 +1,5 @@
 """Test streamed responses (framing, termination, and slow or disconnected clients) and request bursts."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import AsyncGenerator, AsyncIterator

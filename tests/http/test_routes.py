@@ -1,7 +1,5 @@
 """Test handlers without a server, as the simulator calls them, and responses too large for the contract tables."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

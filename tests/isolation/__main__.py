@@ -5,8 +5,6 @@ the product and proxy variables point to a decoy. More decoys hold the default p
 notice even a read.
 """
 
-from __future__ import annotations
-
 import sys
 
 from tests.isolation.guarded_run import DEFAULT_PORTS, run_guarded

@@ -1,7 +1,5 @@
 """A listener that stands in for the user's clusters and proxy, which nothing may contact."""
 
-from __future__ import annotations
-
 import selectors
 import socket
 import threading

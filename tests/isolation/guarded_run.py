@@ -1,7 +1,5 @@
 """Runs a command next to a demo and some decoys, and reports what it disturbed or left behind."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

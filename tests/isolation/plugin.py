@@ -1,7 +1,5 @@
 """A pytest plugin that hides the user's clusters, proxies, and state directory from every test."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Generator

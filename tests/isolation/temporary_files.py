@@ -1,7 +1,5 @@
 """A pytest plugin that deletes temporary files, except for a failed test's `tmp_path`."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """Gives every test its own state directory, and stops the clusters in it afterwards."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

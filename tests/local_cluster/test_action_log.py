@@ -1,7 +1,5 @@
 """The names in the action log."""
 
-from __future__ import annotations
-
 from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.local_cluster import action_log

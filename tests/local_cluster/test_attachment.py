@@ -1,7 +1,5 @@
 """An attachment notices what other processes do to a cluster's directory."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.local_cluster.attachment import Attachment, ClusterDestroyed

@@ -1,7 +1,5 @@
 """Tests for `LocalCluster` with live servers."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 import socket

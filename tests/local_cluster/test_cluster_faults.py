@@ -1,7 +1,5 @@
 """Tests of the `fault` events for changed links, disks and clocks of a local cluster."""
 
-from __future__ import annotations
-
 from math import inf
 
 from raftsim.local_cluster.cluster_faults import CUT, ServerFaults, link_changes, server_changes

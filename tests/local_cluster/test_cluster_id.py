@@ -1,7 +1,5 @@
 """Every local cluster has a unique cluster ID."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for cluster plans and cluster directories."""
 
-from __future__ import annotations
-
 import uuid
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests for starting server processes."""
 
-from __future__ import annotations
-
 import errno
 import os
 import signal

@@ -1,7 +1,5 @@
 """Membership is only reported when the servers prove it, and roles select only members."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of the merged events of real servers."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterable, Iterator

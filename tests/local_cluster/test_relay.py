@@ -1,7 +1,5 @@
 """The relay cuts and slows links by their sender. This process acts as the sender n1, and listens for the server n2."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

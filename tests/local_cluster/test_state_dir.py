@@ -1,7 +1,5 @@
 """Test where the state directory and its clusters are found."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests for the lines that describe changes to a cluster."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 from typing import Any

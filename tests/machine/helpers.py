@@ -1,7 +1,5 @@
 """Helpers for the snapshots and events of machines."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable
 from typing import Any

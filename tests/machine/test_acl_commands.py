@@ -1,7 +1,5 @@
 """Tests for the format and validation of ACL commands."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import msgpack

@@ -1,7 +1,5 @@
 """Tests for `WithAcl`, which keeps tokens and policies in the replicated state."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

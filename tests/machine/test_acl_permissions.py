@@ -1,7 +1,5 @@
 """Tests for how `Access` matches and ranks stored rules. See test_acl_policy.py for complete policies."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from itertools import permutations, product

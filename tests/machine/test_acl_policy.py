@@ -1,7 +1,5 @@
 """Tests for policy syntax, and for combining the permissions of several policies."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for token and policy records, and their snapshot format."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests for telling roles apart from policies and other stored objects."""
 
-from __future__ import annotations
-
 from raftsim.machine.acl_records import Policy
 from raftsim.machine.acl_roles import objects, plain_policies, role_ids, role_names, roles, stored_policies, with_roles
 

@@ -1,7 +1,5 @@
 """Tests for the `Machine` protocol. Add new state machines to MACHINES."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from types import SimpleNamespace
 from typing import Any

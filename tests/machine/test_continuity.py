@@ -1,7 +1,5 @@
 """Tests for `WithContinuity`: the index offset, restore announcements, and their stored formats."""
 
-from __future__ import annotations
-
 import struct
 
 import pytest

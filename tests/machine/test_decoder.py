@@ -1,7 +1,5 @@
 """Tests that the decoder limits memory, accepts legitimate data, and is the only decoder of network input."""
 
-from __future__ import annotations
-
 import re
 import tracemalloc
 from collections.abc import Callable

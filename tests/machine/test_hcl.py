@@ -1,7 +1,5 @@
 """Tests for the HCL 1 parser's values, line numbers, and errors."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.machine.hcl import SyntaxProblem, parse_hcl

@@ -1,7 +1,5 @@
 """Tests for the lease that a variable has after a restore from another history."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.machine.base import Lease

@@ -1,7 +1,5 @@
 """`pack` reuses a Packer, and produces the same bytes as `msgpack.packb`."""
 
-from __future__ import annotations
-
 import tracemalloc
 
 import msgpack

@@ -1,7 +1,5 @@
 """Tests that every reader of snapshot data rejects malformed records with bounded memory."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 

@@ -1,7 +1,5 @@
 """Tests for `WithAutopilot`, which keeps the autopilot configuration in the replicated state."""
 
-from __future__ import annotations
-
 from dataclasses import astuple, replace
 from typing import Any
 

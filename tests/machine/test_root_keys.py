@@ -1,7 +1,5 @@
 """Tests for root key metadata: states, indexes, and the periods in which keys were in use."""
 
-from __future__ import annotations
-
 from dataclasses import astuple, replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for the session table's limits and snapshot format."""
 
-from __future__ import annotations
-
 import msgpack
 import pytest
 

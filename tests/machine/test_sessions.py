@@ -3,8 +3,6 @@
 A checker follows the commands and results without inspecting the session table. Injected bugs show that it works.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterable, Iterator
 from random import Random

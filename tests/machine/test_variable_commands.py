@@ -1,7 +1,5 @@
 """Tests for the format and validation of variable and lock commands."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgpack

@@ -1,7 +1,5 @@
 """Snapshots of variables: a restore gives the same state, and an invalid snapshot changes nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests for the variable table, which behaves like a sorted dict and never changes a block that a reader holds."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for reserved variable paths, and for limits on names and items."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.machine.base import InvalidRequest

@@ -1,7 +1,5 @@
 """Tests for the variables state machine, including its limits and a comparison with a dict."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgpack

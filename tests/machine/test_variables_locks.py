@@ -1,7 +1,5 @@
 """Tests for variable locks in the state machine, which has no clock."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgpack

@@ -1,7 +1,5 @@
 """State machines of users: one that is right, and others with a bug each."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from random import random

@@ -1,7 +1,5 @@
 """The comparison of a scenario in the simulator and on real servers, and its output."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 

@@ -1,7 +1,5 @@
 """A cluster of live servers in one event loop, with real sockets and files."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from random import Random

@@ -1,7 +1,5 @@
 """Helpers for the tests of live servers: timeouts, ports and fakes."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

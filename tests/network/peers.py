@@ -1,7 +1,5 @@
 """Network endpoints without complete servers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from random import Random
 

@@ -1,7 +1,5 @@
 """Parsing, validating, and joining `host:port` addresses."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.network.addresses import (

@@ -1,7 +1,5 @@
 """The server side of the client protocol: violations, backpressure, and responses."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The node's clock on each supported event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

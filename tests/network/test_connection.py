@@ -1,7 +1,5 @@
 """Socket options, and the fakes for testing either end of a connection without a socket."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import socket

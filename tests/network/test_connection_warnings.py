@@ -1,7 +1,5 @@
 """Rate limits for warnings about closed connections."""
 
-from __future__ import annotations
-
 import logging
 
 import pytest

@@ -1,7 +1,5 @@
 """When a server without a cluster queries other servers, reports progress, and gives up. Time is virtual."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator

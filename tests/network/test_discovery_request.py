@@ -1,7 +1,5 @@
 """Discovery requests to servers with and without a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from contextlib import closing

@@ -1,7 +1,5 @@
 """A joining server that disconnects before it gets its response."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Injected faults on real files."""
 
-from __future__ import annotations
-
 import time
 from contextlib import closing
 from pathlib import Path

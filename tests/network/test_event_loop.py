@@ -1,7 +1,5 @@
 """Choosing the event loop, and waiting for a request's outcome."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

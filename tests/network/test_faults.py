@@ -1,7 +1,5 @@
 """Tests of faults of a live server: parsing, effect and report."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import time

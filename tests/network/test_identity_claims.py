@@ -1,7 +1,5 @@
 """A second process that runs as the same server is rejected. A restarted or moved server isn't."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Invalid data closes its connection with a warning, and doesn't affect other connections."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

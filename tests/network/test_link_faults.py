@@ -1,7 +1,5 @@
 """The timing and bookkeeping of link faults on a live server."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from unittest.mock import Mock

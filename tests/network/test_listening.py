@@ -1,7 +1,5 @@
 """The errors for a port that can't be opened, and for a plaintext connection to a TLS port."""
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

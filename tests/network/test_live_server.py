@@ -1,7 +1,5 @@
 """Tests of complete servers in one event loop, with real sockets and files."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import threading

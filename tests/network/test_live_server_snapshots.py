@@ -1,7 +1,5 @@
 """Tests of compaction and snapshots, with complete servers on real sockets and files."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The dialing end of a connection: the handshake's result, and closing."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

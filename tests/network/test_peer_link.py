@@ -1,7 +1,5 @@
 """Tests of the conclusions from a broken link: the peer has restarted, is silent, or has exited."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, closing

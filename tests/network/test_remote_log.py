@@ -1,7 +1,5 @@
 """Tests of streaming another server's log over a separate connection."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import aclosing, closing
 

@@ -1,7 +1,5 @@
 """Long jobs on the event loop: other tasks keep running, and short jobs don't wait for long ones."""
 
-from __future__ import annotations
-
 import asyncio
 from itertools import groupby
 from time import thread_time

@@ -1,7 +1,5 @@
 """Links between servers over TCP: dialing, guests, shutdown, and limits."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Votes and urgent heartbeats overtake the data that is buffered on a link."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

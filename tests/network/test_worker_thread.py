@@ -1,7 +1,5 @@
 """The thread that runs blocking jobs. test_disk_threads.py covers batching and failures."""
 
-from __future__ import annotations
-
 import threading
 
 from raftsim.network.worker_thread import Worker

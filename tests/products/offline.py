@@ -1,7 +1,5 @@
 """Lets `why` and `twin` query scripted servers without waiting, and without contacting the hosts in the samples."""
 
-from __future__ import annotations
-
 import time
 from types import SimpleNamespace
 

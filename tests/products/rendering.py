@@ -1,7 +1,5 @@
 """Generate random clusters, and render them in every format that the products' CLIs print."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Output of Nomad, Consul, Vault and etcd in the forms that their documentation describes. All names are made up."""
 
-from __future__ import annotations
-
 import json
 from typing import Any, Final
 

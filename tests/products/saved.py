@@ -1,7 +1,5 @@
 """Shortcuts from saved output to a cluster, a scenario, and a summary, as `raftsim twin` takes them."""
 
-from __future__ import annotations
-
 from raftsim.ops.twin.cluster_model import build_model
 from raftsim.ops.twin.model_summary import summary
 from raftsim.ops.twin.twin_scenario import format_scenario

@@ -1,7 +1,5 @@
 """Loads a `Survey` from JSON, so that tests can replay what real servers reported."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import is_dataclass
 from enum import Enum

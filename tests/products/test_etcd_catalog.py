@@ -1,7 +1,5 @@
 """Checks etcd's catalog against realistic log lines."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Every address, including the default, belongs to a stub server that the test starts.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import re

@@ -1,7 +1,5 @@
 """A Nomad server's metrics show whether its gossip works."""
 
-from __future__ import annotations
-
 from dataclasses import astuple
 
 import pytest

@@ -1,7 +1,5 @@
 """The catalogs of Nomad, Consul, Vault, and OpenBao recognize their causes and raise no alarm on healthy clusters."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

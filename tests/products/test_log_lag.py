@@ -1,7 +1,5 @@
 """Saved output doesn't count a server whose index is far behind, but allows for a busy cluster."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

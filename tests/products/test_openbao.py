@@ -1,7 +1,5 @@
 """OpenBao is told apart from Vault, gets its own commands, and isn't presented as verified."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

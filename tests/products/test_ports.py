@@ -1,7 +1,5 @@
 """Test probing a single Raft port. test_find_cluster.py covers whole clusters."""
 
-from __future__ import annotations
-
 import errno
 import socket
 from concurrent.futures import ThreadPoolExecutor

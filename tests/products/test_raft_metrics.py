@@ -1,7 +1,5 @@
 """A leader's metrics show whether its main loop runs, and how quickly its followers respond."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.products.hashicorp.raft_metrics import timings_in, with_main_loop_state

@@ -1,7 +1,5 @@
 """Saved output becomes the cluster that it describes. Malformed output yields a valid scenario or a specific error."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The exception is a truncated ID, name, or address in a format with one field per line, which still looks valid.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator

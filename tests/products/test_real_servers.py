@@ -3,8 +3,6 @@
 The election timeouts are long, so that a busy machine causes no election. tests/acceptance/products has the drills.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

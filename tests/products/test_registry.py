@@ -1,7 +1,5 @@
 """Every product's directory has the parts that the registry loads, and they're loaded only on demand."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """Only Vault's own internal error, on unrelated endpoints, shows that the active server fails every request."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.api_client.client import Client

@@ -1,7 +1,5 @@
 """How the Vault adapter unseals a server and finds its role."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from http.client import HTTPException

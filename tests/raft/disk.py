@@ -4,8 +4,6 @@ A restart combines log and snapshot by the rule of the real disk: the log is kep
 snapshot covers, otherwise it is discarded.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from hashlib import sha256

@@ -4,13 +4,10 @@ A `Cluster` is several `Host`s and the messages between them. `run` delivers all
 order calls `deliver`.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random
-from typing import TypeVar
 
 from raftsim.raft.config import Config, of
 from raftsim.raft.log import COMMAND, CONFIG, Entry, HardState, SnapshotMeta
@@ -26,7 +23,6 @@ from tests.raft.disk import HandDisk
 # With a slow disk, its writes are durable only after `sync`, and the messages that wait for them are sent then. The
 # state of its machine is the list of the applied commands, so a test can see which entries a snapshot covers.
 
-M = TypeVar("M")
 
 PLAIN = Settings(pre_vote=False, stickiness=False, check_quorum=False)  # the protocol of the paper alone
 
@@ -206,11 +202,11 @@ class Host:
         left, self.sent = self.sent, []
         return left
 
-    def took(self, kind: type[M]) -> list[M]:
+    def took[M](self, kind: type[M]) -> list[M]:
         """The messages of this class that were sent since the last call."""
         return [message for message in self.take() if isinstance(message, kind)]
 
-    def only(self, kind: type[M]) -> M:
+    def only[M](self, kind: type[M]) -> M:
         (message,) = self.took(kind)
         return message
 

@@ -1,7 +1,5 @@
 """Helpers for tests of membership changes."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import Change, Config

@@ -1,7 +1,5 @@
 """Sections 5.3 and 5.4.2: when a leader commits entries, and that committed entries are never lost."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import of

@@ -1,7 +1,5 @@
 """Tests for configuration transitions (paper section 6; dissertation 4.1 to 4.3)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import chain, combinations
 

@@ -1,7 +1,5 @@
 """Tests for a server that loses its disk, rejoins under the same name, and regains its vote by catching up (B44)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from math import inf

@@ -3,8 +3,6 @@
 Pre-vote, stickiness and check-quorum are in test_election_disruption.py.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import Change, Config, enter_joint, of, simple

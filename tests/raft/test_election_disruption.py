@@ -1,7 +1,5 @@
 """Additions to section 5.2 from the dissertation: pre-vote (9.6), stickiness (4.2.3), check-quorum (6.2)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for a server whose old disk and replacement both campaign. A term has at most one leader (paper 5.2)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """Tests for which inputs produce output at the end of a turn."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """The plain form: valid values survive a round trip, and invalid input raises ProtocolViolation and nothing else."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

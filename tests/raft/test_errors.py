@@ -1,7 +1,5 @@
 """Tests for the messages of protocol exceptions."""
 
-from __future__ import annotations
-
 from raftsim.raft.errors import Rejected
 
 

@@ -4,8 +4,6 @@ This is safe, because elections are safe at any time. It deposes no working lead
 refuse the pre-vote.
 """
 
-from __future__ import annotations
-
 from math import log2
 from statistics import median
 

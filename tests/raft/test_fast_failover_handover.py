@@ -1,7 +1,5 @@
 """Dissertation 3.10 and 4.2.2: a leader that loses its vote tells an up-to-date voter to campaign."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import of, simple

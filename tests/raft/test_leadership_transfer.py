@@ -1,7 +1,5 @@
 """Dissertation 3.10, leadership transfer: to a voter whose log is complete, over within an election timeout."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import of, simple

@@ -1,7 +1,5 @@
 """Tests for leases (dissertation 6.4.1), which let reads skip a round after a recent reply from a quorum."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

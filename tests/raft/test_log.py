@@ -1,7 +1,5 @@
 """Sections 5.3 and 5.4.1: the class Log."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

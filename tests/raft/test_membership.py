@@ -1,7 +1,5 @@
 """Section 6: servers use a configuration as soon as it is in their log; changes are made one at a time."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import Change, enter_joint, of, simple

@@ -3,8 +3,6 @@
 New members are non-voters until they catch up, and removed members are notified of their removal.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import Config, enter_joint, leave_joint, of, simple

@@ -1,7 +1,5 @@
 """TLC checks the rules for membership changes, their rollback, and lost disks (membership.tla)."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from importlib.util import find_spec

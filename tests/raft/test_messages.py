@@ -1,7 +1,5 @@
 """Tests for the defaults of optional message fields."""
 
-from __future__ import annotations
-
 from raftsim.raft.config import of
 from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, Install, InstallReply

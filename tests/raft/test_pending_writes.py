@@ -1,7 +1,5 @@
 """Writes in flight: what is durable, and what a server does when its disk stalls."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.log import HardState

@@ -1,7 +1,5 @@
 """Section 5.3, the leader: match and next index of each follower, and pipelined Appends."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import of

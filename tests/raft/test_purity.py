@@ -1,7 +1,5 @@
 """The package raft does no I/O, reads no clock and draws no random numbers; its files and functions stay short."""
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Majorities and joint majorities, checked by table and against their definition."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import pytest

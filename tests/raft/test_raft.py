@@ -4,8 +4,6 @@ Messages are lost, repeated and reordered, disks are slow, crashes keep a part o
 time. The clusters have three or four servers, with and without the additions of the dissertation.
 """
 
-from __future__ import annotations
-
 import pickle
 from contextlib import suppress
 from random import Random

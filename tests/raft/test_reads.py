@@ -1,7 +1,5 @@
 """Tests for ReadIndex (paper section 8; dissertation 6.4). A round that starts after a read confirms it."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import of

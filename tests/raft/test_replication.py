@@ -1,7 +1,5 @@
 """Tests for how a follower accepts and replies to Appends (paper 5.3). See test_progress.py for the leader's side."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 

@@ -1,7 +1,5 @@
 """Tests for validating and scaling the protocol settings."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

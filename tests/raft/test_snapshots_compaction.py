@@ -1,7 +1,5 @@
 """Section 7, snapshots: compaction of the log, and restarts from a snapshot."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import of, simple

@@ -1,7 +1,5 @@
 """Section 7, a follower that receives a snapshot: its replies, and its log and configuration afterwards."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Section 7, a leader that sends a snapshot: lost, repeated and reordered messages, and changes during the transfer."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Dissertation 3.8, persisted state and restarts: a server keeps its term, vote and log, and nothing else."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import FrozenInstanceError, fields
 from typing import Any

@@ -3,8 +3,6 @@
 After an intended change, write them again and read the difference: `python -m tests.raft.test_transcripts`.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

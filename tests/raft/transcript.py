@@ -19,8 +19,6 @@ are comments.
     show                              one line for each server
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.raft.config import Change, Config

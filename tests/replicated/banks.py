@@ -1,7 +1,5 @@
 """A correct bank, and variants with one bug each."""
 
-from __future__ import annotations
-
 import time
 import uuid
 from dataclasses import dataclass, field

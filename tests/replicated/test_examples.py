@@ -43,7 +43,7 @@ class User(TypedDict):
 
 
 @dataclass
-class Page(Generic[T]):
+class Page(Generic[T]):  # noqa: UP046 - users still write this form
     items: deque[T]
 
 

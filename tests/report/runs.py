@@ -1,11 +1,9 @@
 """Runs for the tests of reports. Each is simulated once."""
 
-from __future__ import annotations
-
 from dataclasses import fields, is_dataclass, replace
 from functools import cache
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from raftsim.bughunt.single_run.scenario_report import run_with_report
 from raftsim.check import Map, Operation, linearizable
@@ -19,7 +17,6 @@ from tests.conformance.fault_cases import example
 
 SCENARIOS = Path(__file__).parents[2] / "scenarios"
 FAULT_S = 2
-Plain = TypeVar("Plain")
 
 
 STALE_READ = [
@@ -82,7 +79,7 @@ def trace(run: Run) -> Trace:
     return run.trace
 
 
-def saying(value: Plain, text: str) -> Plain:
+def saying[Plain](value: Plain, text: str) -> Plain:
     """Return a copy with every string replaced by `text`."""
     return _saying(value, text)  # type: ignore[no-any-return]
 

@@ -1,7 +1,5 @@
 """The client part of a report, from the clients' own histories."""
 
-from __future__ import annotations
-
 from raftsim.check import CheckResult
 from raftsim.report.client_results import clients
 from tests.report.runs import STALE_READ, stale_read_results

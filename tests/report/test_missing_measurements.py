@@ -1,7 +1,5 @@
 """A report doesn't show what a run didn't record as zero."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """A report says how each membership change ended, in its summary, its timeline, and its table."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.report.run_diagram import timeline

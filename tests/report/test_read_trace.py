@@ -1,7 +1,5 @@
 """Tests that a report's content matches the run."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.report.report_page import page

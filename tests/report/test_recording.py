@@ -1,7 +1,5 @@
 """Tests for the trace embedded in a report, which can be complete, an excerpt, or absent."""
 
-from __future__ import annotations
-
 import gzip
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests that the HTML report escapes all text and is self-contained."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from html import unescape

@@ -1,7 +1,5 @@
 """The smallest illegal history and the longest waits, computed from handwritten events."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

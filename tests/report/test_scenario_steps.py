@@ -1,7 +1,5 @@
 """The steps of a scenario file, with their output."""
 
-from __future__ import annotations
-
 from raftsim.report.report_model import OutputLine, Step
 from raftsim.report.scenario_steps import scenario_steps
 

@@ -1,7 +1,5 @@
 """Tests for a run's event summary: faults, periods without a leader, and violated invariants."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raftsim.report.report_model import Trace, Traffic

@@ -1,7 +1,5 @@
 """The mutant that each scenario detects, and the checker that reports it."""
 
-from __future__ import annotations
-
 from raftsim.scenario.steps.run_report import DURABILITY, EXPECTATION, LIVENESS
 
 REPRODUCERS = [

@@ -1,7 +1,5 @@
 """The bundled scenarios pass in virtual time and, if real servers support them, on real servers."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Requests and membership changes through `Cluster`, and how `verify` checks them."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.cli.main import main

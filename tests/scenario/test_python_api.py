@@ -1,7 +1,5 @@
 """Python scenarios: `Cluster`, `.py` files, and a Hypothesis state machine."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

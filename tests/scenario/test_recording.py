@@ -1,7 +1,5 @@
 """A saved scenario replays a Python program's run."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import timedelta
 from math import inf

@@ -1,7 +1,5 @@
 """A result says what was checked, and how long a step really waited."""
 
-from __future__ import annotations
-
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.run_statistics import evidence
 from raftsim.scenario.runner import run, run_simulated

@@ -5,8 +5,6 @@ with 0 if every seed passes, 1 if one fails, 2 for invalid input, 3 if that over
 Ctrl-C.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

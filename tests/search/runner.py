@@ -1,7 +1,5 @@
 """Share a time budget between searches, and run their seeds in a pool of processes."""
 
-from __future__ import annotations
-
 import faulthandler
 import sys
 import time

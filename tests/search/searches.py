@@ -1,7 +1,5 @@
 """The searches. Each one checks a single seed at a time, and raises an exception if the seed fails."""
 
-from __future__ import annotations
-
 import tempfile
 from functools import cache, partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The progress of the searches, which is saved so that an interrupted run can resume."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import secrets

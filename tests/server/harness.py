@@ -1,11 +1,9 @@
 """A node with fake ports: the test controls its disk, network, clock, and peers. A `World` connects several."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from raftsim.machine.base import InvalidRequest, Slices
 from raftsim.raft.config import Config, of
@@ -56,8 +54,6 @@ class Recorder:
             raise InvalidRequest("a bad query")
         return tuple(self.commands)
 
-
-M = TypeVar("M")
 
 ALL = Query(("all",))
 
@@ -245,7 +241,7 @@ class Station:
         if self.saving:
             self.save()
 
-    def took(self, kind: type[M]) -> list[M]:
+    def took[M](self, kind: type[M]) -> list[M]:
         """The messages of this type that were sent since the last call; others are dropped."""
         left, self.sent = self.sent, []
         return [message for message in left if isinstance(message, kind)]

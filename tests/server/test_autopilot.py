@@ -1,7 +1,5 @@
 """How the leader carries out planned changes. test_autopilot_cluster.py tests whole clusters."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests in virtual time of which servers autopilot promotes and removes, and when it does neither."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The automatic changes that the leader makes even if autopilot is off."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import Change, Removal, of, simple

@@ -1,7 +1,5 @@
 """A server that hasn't caught up since it started doesn't pass its partial state off as its data."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the ring buffer of state machine changes, and that all servers in a cluster report the same events."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of cluster IDs, which every release must compute in the same way."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 from raftsim.raft.config import Server

@@ -1,7 +1,5 @@
 """Snapshots that a server takes of its state machine (paper section 7)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

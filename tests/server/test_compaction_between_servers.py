@@ -1,7 +1,5 @@
 """Snapshots that a server receives or sends (paper section 7)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

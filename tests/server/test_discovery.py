@@ -3,8 +3,6 @@
 Servers that start together bootstrap at most one cluster, despite lost messages, partitions, and restarts.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from math import inf

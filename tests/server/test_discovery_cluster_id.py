@@ -1,7 +1,5 @@
 """Every bootstrap gets a unique history, and all of its servers agree on that history and on the cluster ID."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import count
 from random import Random

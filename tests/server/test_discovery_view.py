@@ -1,7 +1,5 @@
 """Tests of what a server infers from the discovery views of earlier releases."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.server.discovery_view import DiscoveryView

@@ -1,7 +1,5 @@
 """Tests that every server can tell from its messages which other servers are alive, have failed, or have left."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put

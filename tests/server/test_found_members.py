@@ -1,7 +1,5 @@
 """Tests of whether an undecided server can join the cluster members that it has found."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the requests that a server submits in order to leave its cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE

@@ -1,7 +1,5 @@
 """Tests of the histories that forced recoveries start, and of the conflicts between histories."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """Tests that a leader writes the autopilot and scheduler configurations from its settings."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The last write that a server reports, before and after a compaction."""
 
-from __future__ import annotations
-
 from raftsim.machine.continuity import recovery_command
 from raftsim.raft.log import COMMAND, NOOP, Entry, Log
 from raftsim.server.last_write import WriteMemory

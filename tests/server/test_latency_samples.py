@@ -1,7 +1,5 @@
 """Tests of the recent disk and follower latencies that a server keeps."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Requests that are forwarded to the leader, and their outcomes when it does not answer."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put

@@ -1,7 +1,5 @@
 """Tests of the delay before a new leader serves requests."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.settings import Settings

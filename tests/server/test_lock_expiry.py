@@ -1,7 +1,5 @@
 """Tests in virtual time that renewed locks are kept and all others expire, even after an election."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import count
 from typing import Any

@@ -1,7 +1,5 @@
 """Examples and properties of the planner's rules."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from itertools import combinations_with_replacement

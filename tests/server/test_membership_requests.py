@@ -1,7 +1,5 @@
 """Requests of operators: the list of members, the removal of one, and other changes of the membership."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import Change, Server, initial, of, simple

@@ -1,7 +1,5 @@
 """A server that joins through any member."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put

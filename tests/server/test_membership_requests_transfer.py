@@ -1,7 +1,5 @@
 """Transfer of leadership by an operator: possible targets, outcomes, and concurrent client requests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

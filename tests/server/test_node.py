@@ -1,7 +1,5 @@
 """The turn of a node: one drain for all inputs, messages that wait for a write, links that follow the membership."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of a node's settings. tests/docs compares the numeric defaults with the manual."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.server.node_settings import NodeSettings

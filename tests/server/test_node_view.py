@@ -1,7 +1,5 @@
 """Tests of the read-only view that the operator API has of a node."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.config import Server, initial, of

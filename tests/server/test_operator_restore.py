@@ -1,7 +1,5 @@
 """Tests of operator restores, which atomically replace the state using log entries that each carry one part."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests that an operator restore is atomic and identical on every server, despite crashes and leader changes."""
 
-from __future__ import annotations
-
 import math
 from random import Random
 

@@ -1,7 +1,5 @@
 """Tests of the peer list that a node gives its network. See test_node.py for removed servers."""
 
-from __future__ import annotations
-
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry
 from raftsim.raft.messages import Append

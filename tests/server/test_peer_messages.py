@@ -1,7 +1,5 @@
 """Tests of the peer protocol versions and the messages that aren't part of Raft."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, Known, MemberInfo, Packet, PeerInfo, Ping

@@ -1,7 +1,5 @@
 """Tests of the table of pending requests and their deadlines."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import inf
 from random import Random

@@ -1,7 +1,5 @@
 """Tests of discovery on a server whose configuration lists the initial servers."""
 
-from __future__ import annotations
-
 from math import inf
 
 import pytest

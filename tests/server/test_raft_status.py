@@ -1,7 +1,5 @@
 """Tests of the Raft status, and of its reasons for a blocked election, commit, or membership change."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

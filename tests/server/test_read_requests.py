@@ -1,7 +1,5 @@
 """Tests of linearizable reads on a follower, reads of the entire state, and blocking queries."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import pytest

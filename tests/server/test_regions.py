@@ -1,7 +1,5 @@
 """A server learns about the servers of other regions, both directly and through third servers."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.server.peer_messages import PeerInfo

@@ -1,7 +1,5 @@
 """Tests that every request ends accurately as ok, refused, or unknown. See test_leader_forwarding.py for followers."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Tests of request defaults, and of the functions that interpret outcomes."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.server.requests import (

@@ -1,7 +1,5 @@
 """A restore never lowers the indexes that clients see, and never ends a lease early."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

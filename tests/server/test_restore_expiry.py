@@ -1,7 +1,5 @@
 """Tests that the leader aborts an abandoned restore, and no other."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put

@@ -1,7 +1,5 @@
 """Tests of mixed-version clusters. New commands wait for the last upgrade, and downgrading is then impossible."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import pytest

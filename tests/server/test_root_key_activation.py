@@ -1,7 +1,5 @@
 """Tests of the leader's activation of prepublished root keys."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the roster of known servers, and of how servers exchange it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from unittest.mock import Mock
 

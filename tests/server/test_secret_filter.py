@@ -1,7 +1,5 @@
 """Events of a cluster with ACLs as the web UI gets them: readable, and without secrets."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

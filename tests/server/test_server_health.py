@@ -1,7 +1,5 @@
 """When a server is healthy or dead, and how many servers can fail."""
 
-from __future__ import annotations
-
 import re
 from itertools import combinations
 from typing import Any

@@ -1,7 +1,5 @@
 """Two histories never issue the same session ID, and no member gets a registration that it can't apply."""
 
-from __future__ import annotations
-
 import msgpack
 import pytest
 

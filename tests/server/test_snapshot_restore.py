@@ -1,7 +1,5 @@
 """A snapshot is restored in slices, one per turn, while the server continues with its other work."""
 
-from __future__ import annotations
-
 from types import GeneratorType
 
 import pytest

@@ -1,7 +1,5 @@
 """The leader removes expired tokens only when two clocks agree."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

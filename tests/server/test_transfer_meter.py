@@ -1,7 +1,5 @@
 """The progress, rate, and estimate that a leader reports for a follower that is catching up."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.log import COMMAND, Entry, Log

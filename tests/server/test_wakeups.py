@@ -1,7 +1,5 @@
 """A write does no work for the blocking queries and event streams that it can't affect."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """Blocking queries and event streams never miss a change: the indexed server agrees with one that wakes everything."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 from random import Random

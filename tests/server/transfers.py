@@ -1,7 +1,5 @@
 """A simulated cluster whose leader samples and logs its transfers like an agent."""
 
-from __future__ import annotations
-
 from raftsim.agent.transfer_log import TransferLog
 from tests.sim.test_flow_control import Lagging
 

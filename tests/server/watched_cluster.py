@@ -1,7 +1,5 @@
 """Three servers with the default state machine, on which clients keep blocking queries and event streams open."""
 
-from __future__ import annotations
-
 from collections import Counter
 from unittest.mock import patch
 

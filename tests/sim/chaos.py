@@ -1,7 +1,5 @@
 """A random schedule of faults with extra requests, watched by two more independent checkers."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from random import Random

@@ -1,7 +1,5 @@
 """Isolate a leader that holds a lease while clients keep reading, with skewed clocks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.bughunt.swarm.client_requests import get, put

@@ -1,7 +1,5 @@
 """Provide a standalone timeline and disk for tests that don't need a `World`."""
 
-from __future__ import annotations
-
 from random import Random
 
 from raftsim.raft.config import of

@@ -1,7 +1,5 @@
 """Situations that random schedules rarely bring about."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected

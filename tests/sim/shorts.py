@@ -1,7 +1,5 @@
 """Short runs for comparison between processes. Imports no test tool, because other Pythons may lack them."""
 
-from __future__ import annotations
-
 from raftsim.trace.digest import Digest
 from tests.sim.chaos import Chaos
 

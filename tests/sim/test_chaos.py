@@ -1,7 +1,5 @@
 """Random schedules of faults. Each is drawn from its seed, which is enough to repeat a failure."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Clients in virtual time, under all kinds of faults: their history is linearizable, applied once, and durable."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import cache

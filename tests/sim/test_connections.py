@@ -1,7 +1,5 @@
 """Connections between servers and clients: every fault of a link delays the data, and loses none."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Test that a server recovers from power loss during any file operation without losing an acknowledged write."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path

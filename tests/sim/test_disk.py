@@ -1,7 +1,5 @@
 """Test what the simulated disk contains after syncs and crashes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Test how a server reacts to each disk fault. It must keep acknowledged writes and report why it halts."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Callable
 from copy import deepcopy

@@ -3,8 +3,6 @@
 Pre-vote keeps its term down, and stickiness makes the others ignore it. It may still count its leader as dead.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 from hypothesis import given

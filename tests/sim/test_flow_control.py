@@ -1,7 +1,5 @@
 """Followers behind slow links: they catch up at the speed of the link, and the leader stays in office."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import count
 

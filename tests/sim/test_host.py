@@ -1,7 +1,5 @@
 """A server that needs time to apply entries or to compute: its other work waits, and no other server is slower."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from raftsim.bughunt.swarm.client_requests import put

@@ -1,7 +1,5 @@
 """Tests for detecting a peer's exit from a refused connection. An unresponsive peer doesn't refuse connections."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify

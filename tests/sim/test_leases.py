@@ -1,7 +1,5 @@
 """Every way to a vote while an older leader may hold a lease. No read that this leader answers may be stale."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Tests for long-tail latency, bandwidth limits, clogs, zones, and manually held messages."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

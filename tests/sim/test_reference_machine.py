@@ -1,7 +1,5 @@
 """Test the comparison of a custom state machine against a reference that never restarts."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The timers of servers, and clocks that run fast or slow, or jump. test_leases.py has the leases that use them."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.swarm.final_repair import heal_and_verify

@@ -1,7 +1,5 @@
 """What survives a kill or power loss. tests/server/storage/test_file_system.py covers the operations themselves."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The event queue."""
 
-from __future__ import annotations
-
 from raftsim.sim.virtual_time import Timeline
 from tests.sim.parts import play
 

@@ -2,8 +2,6 @@
 should.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, index_of, put

@@ -3,8 +3,6 @@
 The simulator has its own model of startup. tests/agent and tests/server/test_discovery.py cover the agent's.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

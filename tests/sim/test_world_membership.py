@@ -1,7 +1,5 @@
 """Test membership changes, leadership transfers, snapshots, and peers.json recovery end to end."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, index_of, put

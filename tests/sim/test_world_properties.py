@@ -1,7 +1,5 @@
 """Check every invariant while Hypothesis runs random sequences of faults and requests on a busy cluster."""
 
-from __future__ import annotations
-
 from collections import Counter
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """A simulated server with data from an earlier cluster stays outside the current one."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put

@@ -3,8 +3,6 @@
 The command is any that is written in Python. `imitation/sitecustomize.py` says what is imitated.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

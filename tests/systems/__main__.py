@@ -1,7 +1,5 @@
 """Run a command under emulation of another system, with a Mac's open file limit and temporary directory."""
 
-from __future__ import annotations
-
 import os
 import resource
 import signal

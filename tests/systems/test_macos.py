@@ -1,7 +1,5 @@
 """Test macOS-specific behavior under emulation."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Under Windows emulation, simulations work as on Linux, and the other commands suggest WSL."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Makes a cluster appear to lose writes."""
 
-from __future__ import annotations
-
 from raftsim.scenario.model.variable_requests import ReadVariable
 
 

@@ -1,7 +1,5 @@
 """What happens to a live cluster between tests."""
 
-from __future__ import annotations
-
 import logging
 from contextlib import closing
 

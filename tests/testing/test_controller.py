@@ -1,7 +1,5 @@
 """The fixtures' requests are checked without false alarms, and added servers work like the initial ones."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The events that a failed test's report lists."""
 
-from __future__ import annotations
-
 import asyncio
 
 import requests

@@ -1,7 +1,5 @@
 """The fixtures' faults accumulate, and their roles select members."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 

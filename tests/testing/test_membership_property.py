@@ -1,7 +1,5 @@
 """A stateful test that uses only public names passes on correct servers, and finds membership bugs."""
 
-from __future__ import annotations
-
 import shlex
 
 import pytest

@@ -1,7 +1,5 @@
 """A property test shrinks its saved scenario if Hypothesis can't."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

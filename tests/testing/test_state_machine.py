@@ -1,7 +1,5 @@
 """`ClusterStateMachine` passes on correct servers, and saves a short scenario if it finds a bug."""
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter
 from itertools import count

@@ -1,7 +1,5 @@
 """The Hypothesis strategies find bugs and shrink to a few steps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The two recorded runs, made once for all tests."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

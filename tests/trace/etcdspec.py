@@ -3,8 +3,6 @@
 Written after etcd-io/raft, tla/etcdraft.tla and tla/Traceetcdraft.tla. Without restarts and membership changes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field

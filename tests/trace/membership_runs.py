@@ -1,7 +1,5 @@
 """Scenario steps for each way that a membership change can end. n2 is the leader when the change starts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from raftsim.scenario.language.load import parse

@@ -1,7 +1,5 @@
 """Recorded runs for the tests: one with every kind of event, and a quiet one for external checkers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

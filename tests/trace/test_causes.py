@@ -1,7 +1,5 @@
 """Tests for event causes, using a run that has every kind of event."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from pathlib import Path

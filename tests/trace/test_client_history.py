@@ -1,7 +1,5 @@
 """A trace and its exported history get the same result from the linearizability check."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests for event encoding and digests."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
 from hashlib import blake2b

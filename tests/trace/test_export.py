@@ -1,7 +1,5 @@
 """Tests of the exports: each keeps the data that its tool needs."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter, defaultdict

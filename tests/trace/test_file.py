@@ -1,7 +1,5 @@
 """Tests that trace files round-trip and that invalid files are rejected."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Callable, Iterator

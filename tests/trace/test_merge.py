@@ -1,7 +1,5 @@
 """Merging the events of several servers into one trace."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

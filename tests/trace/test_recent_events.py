@@ -1,7 +1,5 @@
 """Tests for following a simulation from the start and from a later point."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests that every kind of event has a schema and a description."""
 
-from __future__ import annotations
-
 from dataclasses import fields, is_dataclass
 from pathlib import Path
 from typing import Final, get_args

@@ -1,7 +1,5 @@
 """Tests for a live server's event buffer."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable

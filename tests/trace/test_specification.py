@@ -1,7 +1,5 @@
 """Runs conform to etcd's TLA+ specification of Raft, and runs with mutants do not."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -3,8 +3,6 @@
 RAFTSIM_TLA_TOOLS is a directory with TLC and its modules (*.jar), and etcd's etcdraft.tla and Traceetcdraft.tla.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

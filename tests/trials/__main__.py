@@ -3,8 +3,6 @@
 Exits with 0 if every target is met, 1 if one is missed, and 2 if more than a tenth of the trials couldn't be built.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from functools import partial

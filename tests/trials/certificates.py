@@ -1,7 +1,5 @@
 """A throwaway CA, and one certificate that all servers and clients of a trial share."""
 
-from __future__ import annotations
-
 import ssl
 import subprocess
 from dataclasses import dataclass

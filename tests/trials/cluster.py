@@ -1,7 +1,5 @@
 """A cluster of real servers. Each module in `products` fills in what differs between products."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The shape of a trial's cluster, chosen randomly."""
 
-from __future__ import annotations
-
 import random
 import string
 import uuid

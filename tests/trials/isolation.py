@@ -3,8 +3,6 @@
 The trial's process is PID 1 there, so the kernel kills every server when it exits. No packet can leave the namespace.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

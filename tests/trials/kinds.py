@@ -1,7 +1,5 @@
 """The kinds of trial, and what the runner needs from each."""
 
-from __future__ import annotations
-
 import importlib
 from dataclasses import dataclass
 from pathlib import Path

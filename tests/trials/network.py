@@ -4,8 +4,6 @@ Every address exists only on the loopback device of the trial's network namespac
 the same addresses and the products' default ports.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

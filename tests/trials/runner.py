@@ -1,7 +1,5 @@
 """Run trials in parallel, and summarize them. Trials that already have a record are only graded again."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The runner resumes, and never hides a trial that couldn't be built."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Measure a cluster's real state by writing to it and reading each server's copy."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Send HTTP requests to the web UI's server."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing
 from email.message import Message

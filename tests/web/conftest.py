@@ -1,7 +1,5 @@
 """Traces that several test files use."""
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 from pathlib import Path
 

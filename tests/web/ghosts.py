@@ -1,7 +1,5 @@
 """Record each server's state as the checkers compute it, in the web UI's format."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from raftsim.check.all_checkers import Checkers

@@ -1,7 +1,5 @@
 """Run the web UI's scripts in Node.js."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Test generating and bundling the web UI's scripts. The tests in browser/ run the result."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

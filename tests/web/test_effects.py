@@ -1,7 +1,5 @@
 """Check the linearization points that the web UI computes against the responses."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Iterable

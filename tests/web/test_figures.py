@@ -1,7 +1,5 @@
 """The web UI's interval statistics match the report for the same run."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path

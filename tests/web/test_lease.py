@@ -1,7 +1,5 @@
 """The lease that the web UI shows never outlasts the one that raft/leases.py computes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Test that the web UI follows each kind of membership change, and describes it as reports do."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

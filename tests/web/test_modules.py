@@ -1,7 +1,5 @@
 """Test that the web UI's scripts and the Python code produce the same results for a trace."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Callable

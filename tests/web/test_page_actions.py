@@ -1,7 +1,5 @@
 """Test the searches that the web UI runs as subprocesses, and reading long traces in parts."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Iterator

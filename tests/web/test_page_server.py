@@ -1,7 +1,5 @@
 """Test that `raftsim ui` serves the web UI and one trace, and only to this machine."""
 
-from __future__ import annotations
-
 import gzip
 import re
 import signal

@@ -1,7 +1,5 @@
 """Test controlling a running cluster. Only the web UI can run actions, using the token in its URL."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import Future

@@ -1,7 +1,5 @@
 """With ACLs enabled, the web UI's live feed is readable without a token and contains no secrets."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing
 from http.client import HTTPConnection

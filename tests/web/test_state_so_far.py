@@ -1,7 +1,5 @@
 """A browser that connects late shows the same cluster state as one that received every event."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test that the tour and decision captions match their runs, and that every challenge can be solved."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """The web UI's story lists the requests of a program in virtual time that got no response."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Find configuration files and pick a parser by extension. Anything but TOML and YAML is parsed as HCL or JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Final

@@ -1,7 +1,5 @@
 """The parsed form of a configuration file, and the error for a file that can't be parsed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Parse HCL 1, the language of Nomad's configuration files, or the equivalent JSON."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from raftsim.agent.formats.document import MAX_DEPTH, Document, Unreadable, joined

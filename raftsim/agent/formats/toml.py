@@ -3,8 +3,6 @@
 The standard library doesn't report line numbers, so this module finds them by scanning the text for tables and keys.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from typing import Final

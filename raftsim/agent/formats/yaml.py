@@ -1,7 +1,5 @@
 """Parse YAML 1.2, in which `no` is a string and `012` is decimal 12. Aliases and deep nesting are rejected."""
 
-from __future__ import annotations
-
 import math
 from functools import partial
 from typing import Any, Final

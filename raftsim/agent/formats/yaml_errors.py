@@ -3,8 +3,6 @@
 The parser can treat tabs, Unicode spaces, and typographic quotes as part of a word.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final, NamedTuple
 

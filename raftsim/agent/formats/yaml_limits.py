@@ -4,8 +4,6 @@ Aliases and deep nesting would let a small file exhaust memory or the stack. Unk
 would make ruamel.yaml raise an exception that has no position.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from ruamel.yaml.events import AliasEvent, CollectionEndEvent, CollectionStartEvent, NodeEvent

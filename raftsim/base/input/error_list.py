@@ -1,7 +1,5 @@
 """Limit the number of errors or warnings that a validator reports."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence, Sized
 from typing import Final
 

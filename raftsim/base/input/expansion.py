@@ -1,7 +1,5 @@
 """Limit how much work compressed text can cause, in proportion to its stored size."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.base.input import LimitExceeded

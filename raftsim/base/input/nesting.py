@@ -4,8 +4,6 @@ The standard library's parsers stop only at the recursion limit. That limit depe
 just below it overflows the stack of the code that uses it.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from itertools import accumulate

@@ -4,12 +4,8 @@ A reader promises to return a value or raise one of its declared errors, whateve
 `tests/base/input/test_readers.py` checks that promise for every reader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
-from typing import Any, Final, NamedTuple, TypeVar
-
-F = TypeVar("F", bound=Callable[..., Any])
+from typing import Any, Final, NamedTuple
 
 
 class Reader(NamedTuple):
@@ -25,7 +21,9 @@ class Reader(NamedTuple):
 READERS: Final[list[Reader]] = []
 
 
-def reader(*errors: type[Exception], example: str, filename: str = "", **arguments: Any) -> Callable[[F], F]:
+def reader[F: Callable[..., Any]](
+    *errors: type[Exception], example: str, filename: str = "", **arguments: Any
+) -> Callable[[F], F]:
     """Register a function whose first argument is user input. The function itself doesn't change.
 
     `errors` are the exceptions that its callers report as user errors, and `example` is valid input for tests to

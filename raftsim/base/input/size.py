@@ -3,8 +3,6 @@
 Pipes and devices don't report their size and may never end, so each function reads at most one byte past the limit.
 """
 
-from __future__ import annotations
-
 import errno
 import sys
 from io import BufferedIOBase

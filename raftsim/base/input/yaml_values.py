@@ -1,7 +1,5 @@
 """Count the keys and values in YAML from its punctuation, because parsing a few megabytes takes minutes."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Executes a plan on simulated agents: the storm, the repair, a drill, and the checks of what users observed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator, Iterable, Iterator

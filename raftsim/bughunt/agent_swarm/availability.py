@@ -1,7 +1,5 @@
 """Requires service from a connected majority after the storm, before the operator has repaired anything."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Sequence
 from functools import partial

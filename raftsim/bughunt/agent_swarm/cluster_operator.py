@@ -1,7 +1,5 @@
 """The operator's use of the HTTP API. It does only what the manual says that the servers don't do on their own."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterator, Sequence

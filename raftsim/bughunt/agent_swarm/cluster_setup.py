@@ -1,7 +1,5 @@
 """The settings of a run, and the conditions that are never repaired because a cluster must work despite them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from math import inf

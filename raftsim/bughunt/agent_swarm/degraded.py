@@ -1,7 +1,5 @@
 """Operates a cluster while one follower has a lasting fault. Nothing that the cluster allows may stop its writes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """The hosts as their operator sees them: which servers should run, and what their configuration files say."""
 
-from __future__ import annotations
-
 import uuid
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable

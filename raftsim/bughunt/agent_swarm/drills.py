@@ -3,8 +3,6 @@
 During the storm, any procedure may fail. Each run therefore ends with one procedure or tolerable outage on its own.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Mapping
 from functools import partial

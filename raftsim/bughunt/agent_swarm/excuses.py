@@ -4,8 +4,6 @@ An excuse switches a check off, so it could hide a bug. An expected event is beh
 swarm has checked its cause. The facts are JSON keys in the output of `raftsim sweep`, and LABELS has display text.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 NOT_BOOTSTRAPPED: Final = "excused: no bootstrap before the repair"

@@ -1,7 +1,5 @@
 """The reasons for which an agent may exit. Each is only accepted if the plan gave the agent that reason."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """A disk fault that waits for a kind of file. Faults at random times almost never hit files that are rarely written."""
 
-from __future__ import annotations
-
 import errno
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """The drill that wipes the server from which a cluster grew. It restarts with its first settings, and no join list."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Final
 

@@ -1,7 +1,5 @@
 """A client host that loses power while it has many connections open. The servers must not hold that against it."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import Final

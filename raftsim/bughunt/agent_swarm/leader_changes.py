@@ -1,7 +1,5 @@
 """The drill that changes a healthy cluster's leader while every member receives writes."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Final
 

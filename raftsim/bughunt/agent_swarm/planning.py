@@ -1,7 +1,5 @@
 """Generates the plan for a seed, and validates plans that come from files."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from random import Random
 from typing import Any, Final, NamedTuple

@@ -4,8 +4,6 @@ During the storm, a procedure is abandoned when the next one is due. Each theref
 first, so that `Operator.reconcile` can finish the work.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Sequence

@@ -4,8 +4,6 @@ The operator wipes or recovers servers only if the plan has lost or swapped a di
 other way. Otherwise, a drastic repair could hide a bug.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Reads the servers' disks, to decide without asking the servers whether they should be able to elect a leader."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@
 suit this tier. For example, an agent has more kinds of file operations, and writes more bytes.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Iterable, Iterator, Mapping

@@ -7,8 +7,6 @@ A join list also has the addresses that it led to when a server began an attempt
 can't know that a DNS record or a balancer's backend has changed since then.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import count
 from typing import Any, Final

@@ -1,14 +1,10 @@
 """What a storm starts with. Seeds take the themes in turn, because a small random sample would miss several of them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from raftsim.storm import milestones
-
-_T = TypeVar("_T")
 
 
 @dataclass(frozen=True)
@@ -23,7 +19,7 @@ class Theme:
     setup: Mapping[str, Any] = field(default_factory=dict)
 
 
-def in_turn(choices: Sequence[_T], number: int) -> _T:
+def in_turn[T](choices: Sequence[T], number: int) -> T:
     return choices[number % len(choices)]
 
 

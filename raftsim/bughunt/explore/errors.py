@@ -1,7 +1,5 @@
 """The exception for invalid bounds. It's separate because a compiled class can't extend a built-in exception."""
 
-from __future__ import annotations
-
 
 class InvalidBound(ValueError):
     """The `Bounds` field `name` has a value that doesn't meet `requirement`."""

@@ -4,8 +4,6 @@ Raft delivers the same commands to every server regardless of their contents, wh
 same commands, two servers can only differ in the point at which they restored a snapshot.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import islice, product

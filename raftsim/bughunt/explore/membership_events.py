@@ -1,7 +1,5 @@
 """The situations that a search with membership changes should reach. Each name is a JSON key and its display text."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.explore.server_transitions import Membership, ServerSummary

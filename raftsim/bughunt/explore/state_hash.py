@@ -3,8 +3,6 @@
 The value includes every field that isn't in IGNORED, so new Raft fields are picked up automatically.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections import deque
 from collections.abc import Hashable, Mapping

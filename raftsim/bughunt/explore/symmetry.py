@@ -1,7 +1,5 @@
 """Symmetry reduction, which merges states that differ only in their server names."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterable, Sequence
 from itertools import permutations

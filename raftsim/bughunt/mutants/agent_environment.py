@@ -1,7 +1,5 @@
 """Environment mutants: an agent assumes that links, disks, and DNS are fast, or that failures are reported."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.mutants.agent_lifecycle import SOURCE

@@ -1,7 +1,5 @@
 """Lifecycle mutants: an agent mishandles a bootstrap, a join, a forced recovery, or a backup."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.mutants.mutant import edit, in_agent_tier, load, mutant, replace

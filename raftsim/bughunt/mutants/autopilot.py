@@ -1,7 +1,5 @@
 """Autopilot mutants, which promote or remove servers when they shouldn't."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.autopilot import (
     one_of_two_dead_servers_returns,

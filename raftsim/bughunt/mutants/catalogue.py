@@ -1,7 +1,5 @@
 """The catalog of all mutants, keyed by ID."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

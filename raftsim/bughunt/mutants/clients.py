@@ -1,7 +1,5 @@
 """Client request mutants: wrong or late responses, repeated writes, and missing size limits."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer

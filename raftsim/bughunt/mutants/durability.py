@@ -1,7 +1,5 @@
 """Durability mutants: a server sends or counts data that isn't fully on its disk."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace as changed

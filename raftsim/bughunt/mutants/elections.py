@@ -1,7 +1,5 @@
 """Voting mutants: which candidates get votes, when votes are sent, and how they're counted."""
 
-from __future__ import annotations
-
 import dataclasses
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer

@@ -1,7 +1,5 @@
 """Mutants that break a rule for leaders (docs/reference/raft-rules.md)."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.rules import (
     leader_is_deposed,

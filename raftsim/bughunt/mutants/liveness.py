@@ -1,7 +1,5 @@
 """Liveness mutants: the cluster either can't elect a leader or keeps a leader that can't commit."""
 
-from __future__ import annotations
-
 from typing import Any
 from weakref import WeakKeyDictionary
 

@@ -1,7 +1,5 @@
 """Lock mutants: a lease ends early, is renewed when it mustn't be, or doesn't protect its variable."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer

@@ -1,7 +1,5 @@
 """State machine mutants: snapshots are saved or restored incorrectly, or session results are lost."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer

@@ -1,7 +1,5 @@
 """Membership change mutants."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.membership import (
     change_overwritten,

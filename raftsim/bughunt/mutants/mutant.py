@@ -1,8 +1,5 @@
 """The `Mutant` class, and the functions that patch a bug into the server's code."""
 
-from __future__ import annotations
-import __future__
-
 import dataclasses
 import sys
 from collections.abc import Callable, Container, Iterator
@@ -162,7 +159,7 @@ def edit(owner: Any, name: str, *changes: tuple[str, str]) -> None:
     for old, new in changes:
         assert source.count(old) == 1, f"expected {old!r} once in {name}, found it {source.count(old)} times"
         source = source.replace(old, new)
-    code = compile(source, f"<{name} with a mutant>", "exec", __future__.annotations.compiler_flag)
+    code = compile(source, f"<{name} with a mutant>", "exec")
     exec(code, function.__globals__, namespace)
     replace(owner, name, namespace[name])
 

@@ -1,7 +1,5 @@
 """Linearizable read mutants, covering both read index and leases."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.transfer import read_after_transfer
 from raftsim.raft import commitment, leases, reads

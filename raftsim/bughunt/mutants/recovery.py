@@ -1,7 +1,5 @@
 """Recovery mutants: a server misreads its disk at startup, or comes back under the same name with an empty disk."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.change_faults import (
     disk_lost,

@@ -1,7 +1,5 @@
 """Replication mutants: how followers accept entries, how leaders track and commit them, and mixed-version clusters."""
 
-from __future__ import annotations
-
 from typing import Final
 from weakref import WeakKeyDictionary
 

@@ -1,7 +1,5 @@
 """Run a mutant's reproducer, with or without the mutant."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import closing
 from functools import lru_cache

@@ -5,8 +5,6 @@ other. A bug in the copy therefore can't affect the real package, and the real c
 Only `virtual` is shared, because it patches the whole process, and `base.errors`, because programs catch those.
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Mutants that break a rule for voters, followers, or a server's own state (docs/reference/raft-rules.md)."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.mutants.mutant import edit, mutant, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.rules import (
     chunk_is_lost,

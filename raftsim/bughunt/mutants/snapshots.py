@@ -1,7 +1,5 @@
 """Snapshot and compaction mutants: how logs are compacted, and how snapshots are sent and installed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer

@@ -1,7 +1,5 @@
 """Leadership transfer mutants."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.change_faults import transfer_fails_twice
 from raftsim.bughunt.mutants.reproducer_functions.transfer import (

@@ -1,23 +1,18 @@
 """Tables of the actions that a plan's steps can have. An action is a function, declared along with its arguments."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from raftsim.base.signatures import signature_of
 from raftsim.bughunt.plans.arguments import Parameters, Values, check_arguments, require_known
 
-_Result = TypeVar("_Result")
-_Function = TypeVar("_Function", bound=Callable[..., Any])
-
 
 @dataclass(frozen=True)
-class Action(Generic[_Result]):
+class Action[Result]:
     """A step may omit the `optional` arguments, because `run` has defaults for them."""
 
-    run: Callable[..., _Result]
+    run: Callable[..., Result]
     parameters: Parameters
     optional: frozenset[str]
 
@@ -26,23 +21,23 @@ class Action(Generic[_Result]):
         check_arguments(self.run.__name__, self.parameters, arguments, self.optional)
 
 
-class Actions(dict[str, Action[_Result]]):
+class Actions[Result](dict[str, Action[Result]]):
     """A group of actions by name, in the order of their declarations.
 
     Each also has the `shared` parameters, of which a step may omit the `optional` ones.
     """
 
     def __init__(
-        self, *groups: Mapping[str, Action[_Result]], shared: Parameters | None = None, optional: Iterable[str] = ()
+        self, *groups: Mapping[str, Action[Result]], shared: Parameters | None = None, optional: Iterable[str] = ()
     ) -> None:
         super().__init__(item for group in groups for item in group.items())
         self._shared = shared or {}
         self._optional = frozenset(optional)
 
-    def add(self, **parameters: Values) -> Callable[[_Function], _Function]:
+    def add[Function: Callable[..., Any]](self, **parameters: Values) -> Callable[[Function], Function]:
         """Return a decorator that adds a function under its own name."""
 
-        def decorate(function: _Function) -> _Function:
+        def decorate(function: Function) -> Function:
             declared = signature_of(function).parameters.values()
             optional = frozenset(parameter.name for parameter in declared if parameter.default is not parameter.empty)
             self[function.__name__] = Action(function, {**self._shared, **parameters}, optional | self._optional)

@@ -1,11 +1,9 @@
 """The values that a plan's arguments and settings accept. A list of values serves both to draw and to validate."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from raftsim.base.quoting import quoted
 
@@ -35,9 +33,9 @@ class Nested:
 
 
 # In a list, repeating a value makes it more likely. A list of numbers also accepts the numbers in between.
-Values: TypeAlias = Sequence[Any] | Accepted | Variants | Nested
-Parameters: TypeAlias = Mapping[str, Values]
-Choices: TypeAlias = Mapping[str, Sequence[Any]]
+type Values = Sequence[Any] | Accepted | Variants | Nested
+type Parameters = Mapping[str, Values]
+type Choices = Mapping[str, Sequence[Any]]
 
 
 def integers(low: int, high: int) -> Accepted:

@@ -1,7 +1,5 @@
 """Reads and writes plans as YAML. The meaning of a plan's setup and steps is up to its tier."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A swarm run as plain data. The same code executes it in search, replay, and shrinking."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from random import Random

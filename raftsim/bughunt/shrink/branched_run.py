@@ -1,7 +1,5 @@
 """Replays a run up to a given point, then branches off into a different continuation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache

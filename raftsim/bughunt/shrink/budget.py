@@ -1,7 +1,5 @@
 """Limits a search for a smaller failure, and reports its progress."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Runs candidates in this package, or in a copy of it with a mutant injected. The results are plain data."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.bughunt.mutants.run_with_mutant import package

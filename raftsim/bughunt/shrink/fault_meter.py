@@ -11,8 +11,6 @@ Invariants don't need these precautions, but no Raft implementation can keep its
 the disks are lost.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Finds when a failure became inevitable: the last point from which a different continuation could still pass."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final

@@ -1,12 +1,10 @@
 """Shrinks a failing plan, without knowing what its setup and steps mean."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from math import floor
-from typing import Final, Generic, Protocol, TypeVar
+from typing import Final, Protocol
 
 from raftsim.base.phrases import counted
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
@@ -22,10 +20,7 @@ class FailedRun(Protocol):
         """When the run failed."""
 
 
-F = TypeVar("F", bound=FailedRun)
-
-
-class PlanShrinker(Generic[F]):
+class PlanShrinker[F: FailedRun]:
     """Shrinks `plan`, whose run ended with `failure`.
 
     `reproduce` runs a candidate, and returns None unless it's valid and fails the same way. `best` is the smallest plan

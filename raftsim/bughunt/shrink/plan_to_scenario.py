@@ -3,8 +3,6 @@
 A scenario has other clients and random draws than the swarm, so a recording doesn't always reproduce the failure.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace

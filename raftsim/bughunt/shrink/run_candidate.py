@@ -1,7 +1,5 @@
 """Runs a scenario once. The result is plain data, because it may come from another copy of this package."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The entry point of `raftsim shrink`: shrinks a failing seed of a scenario or of the swarm."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from raftsim.base.tiers import PROTOCOL

@@ -1,7 +1,5 @@
 """Decides whether a smaller plan fails in the same way as a swarm run."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raftsim.bughunt.plans.run_plan import RunPlan

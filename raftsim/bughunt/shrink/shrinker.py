@@ -1,7 +1,5 @@
 """Simplifies a failing scenario repeatedly, keeping each change after which the same check still fails."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """The result of shrinking: a scenario or plan file with a header comment that describes the failing run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from textwrap import wrap
 from typing import Any, Final

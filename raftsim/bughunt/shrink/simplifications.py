@@ -1,7 +1,5 @@
 """Generates simpler variants of a scenario by removing a server, key, or item, or by reducing a number or duration."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import combinations
 from typing import Any, Final

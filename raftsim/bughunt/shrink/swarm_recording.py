@@ -1,7 +1,5 @@
 """Records the faults and requests of a swarm run in the protocol tier as a scenario."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.agent.import_state_machine import NamedMachine

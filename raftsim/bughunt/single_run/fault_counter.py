@@ -1,7 +1,5 @@
 """Counts the faults in a plan's run. The plan itself can't tell, because a step may inject many faults or none."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from raftsim.trace.active_faults import ActiveFaults

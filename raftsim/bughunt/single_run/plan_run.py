@@ -1,7 +1,5 @@
 """Runs one plan file with the options of `raftsim run`, or replays its trace."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from tempfile import TemporaryDirectory

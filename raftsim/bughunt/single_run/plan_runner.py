@@ -1,7 +1,5 @@
 """Generates and executes swarm plans in either tier, with or without a mutant or a custom state machine."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final, Protocol, cast

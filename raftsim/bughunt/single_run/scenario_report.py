@@ -1,7 +1,5 @@
 """Runs a scenario and collects the data for its report from its result, output, and trace."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from tempfile import TemporaryDirectory

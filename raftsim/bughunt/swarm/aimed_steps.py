@@ -4,8 +4,6 @@ Every milestone gets steps at the same rate, and a step waits until it's used. A
 once in a while, and a rare one almost every time, without any state that's shared between seeds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from random import Random
 from typing import Any, Final

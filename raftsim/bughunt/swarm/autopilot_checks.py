@@ -1,7 +1,5 @@
 """Checks that autopilot only removes the servers that it may, and that it and the failure detector do their work."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection
 from math import inf

@@ -4,8 +4,6 @@ A save reads every key, and a restore writes every key. The checkers need each v
 archive's values get a unique suffix before each restore.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from random import Random

@@ -10,8 +10,6 @@ election timeout of the change. Even then, a leader that could have rolled the c
 down, transfer leadership, or carry on. Any other block is a bug.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import inf
 

@@ -1,7 +1,5 @@
 """Faults timed to hit the points in a membership change that random faults rarely reach."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 from typing import Final

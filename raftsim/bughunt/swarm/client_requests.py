@@ -1,7 +1,5 @@
 """The reads and writes that faults and checks send to a simulated cluster."""
 
-from __future__ import annotations
-
 from raftsim.machine.variables import put_command
 from raftsim.server.requests import Command, Outcome, Query
 from raftsim.sim.world import World

@@ -1,7 +1,5 @@
 """What follows the storm: faults during membership changes, the repair, and tests of the recovered cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import inf
 from random import Random

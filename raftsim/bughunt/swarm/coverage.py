@@ -3,8 +3,6 @@
 The event names are JSON keys in the output of `raftsim sweep`, and LABELS holds their display text.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Gives a deposed leader a long log that conflicts with the cluster's. The storm rarely isolates one long enough."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from random import Random
 from typing import Final

@@ -1,7 +1,5 @@
 """The parameters of the catalog's faults, as the `inject` action of either tier accepts them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.plans.arguments import SECONDS, Accepted, Parameters, Values, integers, numbers

@@ -3,8 +3,6 @@
 If the cluster doesn't recover, these functions raise InvariantViolated, just as a safety violation would.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Checks that a healthy cluster changes its leader without leaving a request unknown."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from random import Random
 from typing import Final

@@ -3,8 +3,6 @@
 `ClientRules` also compares each of a leader's decisions with what these clients were promised.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from functools import partial

@@ -6,8 +6,6 @@ happen just before or during membership changes, and while other servers are dow
 which this blocks the cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from math import inf
 from random import Random

@@ -4,8 +4,6 @@ A lull starts with a repair, and lasts long enough for an election. Requests con
 then meet a working cluster.
 """
 
-from __future__ import annotations
-
 from math import inf
 from random import Random
 from typing import Final

@@ -1,7 +1,5 @@
 """Recognizes the milestones in a run's events, counts them, and releases the steps that wait for them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Generates a swarm run's plan from its seed, without running anything."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any, Final
 

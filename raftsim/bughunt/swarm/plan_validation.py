@@ -1,7 +1,5 @@
 """Rejects plans that can't run, or that would fail even though the servers are correct."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

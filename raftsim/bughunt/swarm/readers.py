@@ -3,8 +3,6 @@
 Their requests are stale, so they also wait on servers that are cut off, and they add no messages to a run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from random import Random

@@ -1,7 +1,5 @@
 """Checks that a follower catches up over a slow link, without an election and without wasting bandwidth."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from random import Random
 from typing import Final

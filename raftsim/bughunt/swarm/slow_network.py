@@ -1,7 +1,5 @@
 """Checks that a healthy cluster replaces its leader when latency is a large fraction of the election timeout."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from random import Random
 from typing import Final

@@ -1,7 +1,5 @@
 """A swarm fault in which a server restarts with data from an earlier cluster that used the same addresses."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from random import Random
 from typing import Final

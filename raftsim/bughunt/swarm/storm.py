@@ -1,7 +1,5 @@
 """Creates a plan's cluster, with all checkers enabled, and runs the steps of its storm."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from random import Random

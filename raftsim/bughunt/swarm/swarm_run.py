@@ -6,8 +6,6 @@ limit and serve requests. Finally, every acknowledged write must still be presen
 client history must be linearizable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import partial

@@ -3,8 +3,6 @@
 Dask's own executor waits indefinitely if the last worker exits or the scheduler stops responding.
 """
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Callable

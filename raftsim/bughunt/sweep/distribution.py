@@ -4,8 +4,6 @@ Values are counted by their first three significant digits, so memory doesn't gr
 order of the seeds doesn't matter. The worst value is exact.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable

@@ -6,8 +6,6 @@ cases. Clopper and Pearson (1934) count successes in a fixed number of trials, a
 inverse problem.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field

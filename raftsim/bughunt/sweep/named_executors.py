@@ -1,7 +1,5 @@
 """Creates an executor from its name: `dask://HOST:PORT`, or `package.module:factory` for any other `Executor`."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Iterator
 from concurrent.futures import Executor

@@ -1,7 +1,5 @@
 """Finds the rare events that a scenario's steps and settings could cause. The absence of any other event isn't news."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

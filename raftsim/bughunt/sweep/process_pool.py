@@ -1,7 +1,5 @@
 """Runs seeds on a `concurrent.futures` executor: a process pool, a compute cluster, or the current process."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import (
     FIRST_COMPLETED,

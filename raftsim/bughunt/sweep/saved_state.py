@@ -1,7 +1,5 @@
 """Saves a sweep's progress so that it can be resumed, along with selected per-seed results."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

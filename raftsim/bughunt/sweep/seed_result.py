@@ -1,7 +1,5 @@
 """The result of one seed, and the signature that distinguishes one failure from another."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field

@@ -1,7 +1,5 @@
 """What a sweep can run: the swarm or a scenario. Subjects are plain data, because they're sent to other processes."""
 
-from __future__ import annotations
-
 import shlex
 import traceback
 from collections.abc import Collection, Sequence

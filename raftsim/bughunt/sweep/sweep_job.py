@@ -1,7 +1,5 @@
 """Runs the seeds of one sweep, tallies the results, and saves them so that the sweep can resume."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor

@@ -1,7 +1,5 @@
 """Formats the result of a sweep as JSON or JUnit XML."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.agent_swarm import excuses

@@ -1,7 +1,5 @@
 """Implements `raftsim sweep -report`, which writes an index of failures and a report on each failure's lowest seed."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator

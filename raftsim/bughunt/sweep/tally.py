@@ -1,7 +1,5 @@
 """Combines the results of many seeds. The outcome doesn't depend on the order in which they arrive."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, Final

@@ -5,8 +5,6 @@ order. This search tracks a value only while it's a prefix of something that was
 because no read can succeed until the next `put`. Values are JSON strings, and None is the same as "".
 """
 
-from __future__ import annotations
-
 import json
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence

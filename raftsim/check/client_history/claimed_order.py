@@ -1,7 +1,5 @@
 """Replay the operations in the order that the system claims. If that order is valid, the history is linearizable."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Check the guarantees that don't require a search: reads are fresh, and writes are neither lost nor applied twice."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final

@@ -12,8 +12,6 @@ Writes are postponed, so that the search doesn't try every interleaving of diffe
 - An indeterminate write has no deadline, so it can wait until an operation needs a different value for its key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

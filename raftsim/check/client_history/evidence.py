@@ -1,7 +1,5 @@
 """Build a counterexample: the shortest non-linearizable prefix, and the possible states before its last response."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

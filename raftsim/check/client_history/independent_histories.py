@@ -8,8 +8,6 @@ operation reads several keys atomically, which ties those keys together. There a
 - By tied keys. Keys that are tied together by lists form a single part.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final

@@ -3,8 +3,6 @@
 It tries the cheapest stages first, and reports an undecided history as unknown.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Reduce a non-linearizable history to a minimal counterexample that can be verified by hand."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from raftsim.check.client_history.linearizable import linearizable

@@ -8,8 +8,6 @@ nothing, which is equivalent to never having run. An indeterminate check-and-set
 successful.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Sequence
 from typing import Any, Final, NamedTuple, Protocol
 

@@ -1,7 +1,5 @@
 """A client operation, with its arguments, result, and call and return times."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -8,8 +8,6 @@ response that returned the value. If its value was never read, the operation can
 another operation did *not* find a value. Server-side timestamps aren't used.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from typing import Final

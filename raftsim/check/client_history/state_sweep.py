@@ -13,8 +13,6 @@ In addition, no configuration overwrites a value that a remaining operation read
 simplify.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Final

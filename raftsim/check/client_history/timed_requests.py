@@ -1,7 +1,5 @@
 """Reduce the clients' histories to the timing and outcome of each request."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from raftsim.check.client_history.operation import Operation

@@ -1,7 +1,5 @@
 """The result of a linearizability check, and its text report."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final, Literal

@@ -8,8 +8,6 @@ A history is linearizable if and only if no read ends before its write starts, n
 other zone lies inside a forward zone.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ Clients often add details to a completion, such as a version, and Jepsen's check
 between invocations may name the register, and a flag may contradict `:ok`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Parse EDN, the Clojure notation that Jepsen uses for histories."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Final

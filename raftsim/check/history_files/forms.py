@@ -4,8 +4,6 @@ A scalar is represented by its canonical EDN text, such as `42`, `:read`, or `"a
 compare unequal. Map keys use the same representation.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass

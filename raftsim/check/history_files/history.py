@@ -1,7 +1,5 @@
 """Types shared by the history readers, and the conversion of their calls to `Map` operations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple

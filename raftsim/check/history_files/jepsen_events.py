@@ -1,7 +1,5 @@
 """Validate the events in a Jepsen history, and pair each invocation with its completion."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple

@@ -4,8 +4,6 @@ A key comes from the `:key` field, from a `[key value]` pair as in `jepsen.indep
 single operation. A history without keys has one register.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import pairwise

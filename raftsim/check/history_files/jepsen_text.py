@@ -1,7 +1,5 @@
 """Parse Jepsen's `history.txt` and its logs, where an operation is a row: process, type, function, value, and error."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Parse a JSON array of objects, or a series of objects such as JSON Lines."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any, Final

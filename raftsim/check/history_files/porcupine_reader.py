@@ -4,8 +4,6 @@ Porcupine leaves inputs and outputs to each model. This reads the fields of its 
 `raftsim export porcupine`. As in Go, field names are case-insensitive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import islice

@@ -1,7 +1,5 @@
 """Detect the format of a history file, and read it."""
 
-from __future__ import annotations
-
 import re
 from itertools import chain
 from typing import Final

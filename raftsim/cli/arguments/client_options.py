@@ -1,7 +1,5 @@
 """Nomad's general options, such as -address and -token, and the API client that they configure."""
 
-from __future__ import annotations
-
 import functools
 import os
 from collections.abc import Callable
@@ -10,10 +8,10 @@ from typing import Any
 from raftsim.api_client.client import Client, reported
 from raftsim.api_client.server_address import DEFAULT_ADDRESS
 from raftsim.api_client.tls_options import TlsOptions
-from raftsim.cli.arguments.go_style_options import F, option
+from raftsim.cli.arguments.go_style_options import option
 
 
-def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F], F]]:
+def general_options[F: Callable[..., Any]](*, namespace: bool | None, writes: bool) -> list[Callable[[F], F]]:
     """Return the decorators that add Nomad's general options to a command.
 
     `namespace` specifies whether -namespace has any effect. Pass None if the command defines its own -namespace option.
@@ -98,7 +96,7 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
     return options
 
 
-def with_client(
+def with_client[F: Callable[..., Any]](
     problem: str = "Error", *, namespace: bool | None = False, writes: bool = False, several: bool = False
 ) -> Callable[[F], F]:
     """Add Nomad's general options to a command, and pass it the resulting `Client` as its first argument.

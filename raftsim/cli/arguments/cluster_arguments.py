@@ -1,7 +1,5 @@
 """Arguments of the commands that manage local clusters: cluster names and server names."""
 
-from __future__ import annotations
-
 import click
 
 from raftsim.cli.arguments.shell_completion import starting_with

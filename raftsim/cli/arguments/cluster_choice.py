@@ -1,7 +1,5 @@
 """Selects the cluster for `why` and `twin` by passing the general options to `products/find_cluster.py`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 

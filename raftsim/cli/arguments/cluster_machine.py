@@ -1,7 +1,5 @@
 """The `-machine` option of the commands that create a local cluster."""
 
-from __future__ import annotations
-
 from raftsim.agent import ConfigError
 from raftsim.agent.import_state_machine import absolute, import_state_machine
 from raftsim.base.errors import BAD_INPUT, failing

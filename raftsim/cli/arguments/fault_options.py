@@ -1,9 +1,7 @@
 """Turns the keys of a scenario's fault steps into options, and parses their values as a scenario file would."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import click
 
@@ -20,7 +18,6 @@ from raftsim.scenario.language.problems import FieldError
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
 
-T = TypeVar("T")
 Decorator = Callable[[Any], Any]
 
 ALL: Final = "all"
@@ -58,7 +55,7 @@ def given_options(options: Mapping[str, str | bool | None]) -> dict[str, str]:
     return given
 
 
-def parse_value(key: str, text: str, read: Callable[[Field], T]) -> T:
+def parse_value[T](key: str, text: str, read: Callable[[Field], T]) -> T:
     """Parse an option's value with one of the scenario language's parsers. Raises Failure."""
     if ELECTION_TIMEOUTS.fullmatch(text):  # Only a scenario knows its election timeout.
         raise Failure(f"invalid value {quoted(text)} for {flag(key)}: 'x' isn't a unit on the command line")

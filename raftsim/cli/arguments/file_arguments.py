@@ -1,7 +1,5 @@
 """Reads the input files that a command's arguments name."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing

@@ -9,14 +9,12 @@ A command returns its exit code, or None for 0. It raises `Failure` to report an
 `click.get_current_context().fail(message)` to report a usage error.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from difflib import get_close_matches
-from typing import Any, NamedTuple, NoReturn, TypeVar
+from typing import Any, NamedTuple, NoReturn
 
 import click
 
@@ -24,9 +22,6 @@ from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.base.paths import expand_home
 from raftsim.cli.printing.help_text import commands, examples, join, option_lines, prose, summary
 from raftsim.cli.printing.terminal import COLOR_FLAGS, set_color_flag
-
-F = TypeVar("F", bound=Callable[..., Any])
-
 
 _TRUE = ("1", "t", "T", "TRUE", "true", "True")
 _FALSE = ("0", "f", "F", "FALSE", "false", "False")
@@ -91,7 +86,7 @@ class GoOption(click.Option):
         return f"-{self.names[0]}"
 
 
-def option(
+def option[F: Callable[..., Any]](
     *names: str, help: str, value: str = "", dest: str = "", general: bool = False, **attributes: Any
 ) -> Callable[[F], F]:
     """Declare an option, given its names without dashes.
@@ -109,7 +104,7 @@ def option(
     return click.option(*declarations, cls=GoOption, help=help, general=general, **attributes)
 
 
-def number_option(
+def number_option[F: Callable[..., Any]](
     name: str, least: int, most: int | None = None, *, value: str = "N", **attributes: Any
 ) -> Callable[[F], F]:
     """Declare an option whose value is an integer within the given bounds."""

@@ -1,7 +1,5 @@
 """Distinguishes server logs from traces and scenarios."""
 
-from __future__ import annotations
-
 import os
 import zlib
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """The `-machine` option, which selects a custom state machine."""
 
-from __future__ import annotations
-
 import click
 
 from raftsim.agent import ConfigError

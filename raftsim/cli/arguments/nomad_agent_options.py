@@ -3,14 +3,12 @@
 Each option behaves like the corresponding key. Almost none of them have any effect, and the agent warns about that.
 """
 
-from __future__ import annotations
-
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Callable, Sequence
+from typing import Any, Final
 
 import click
 
-from raftsim.cli.arguments.go_style_options import F, GoCommand, option
+from raftsim.cli.arguments.go_style_options import GoCommand, option
 
 
 def _block_options(block: str, *keys: str, prefix: bool = True) -> dict[str, str]:
@@ -47,7 +45,7 @@ _NOMAD_ALIASES: Final = {"join": "start-join", "dev-connect": "dev", "dev-consul
 NOMAD_KEYS: Final = {name.replace("-", "_"): key for name, key in (_FLAGS | _WITH_VALUE).items()}
 
 
-def nomad_options(function: F) -> F:
+def nomad_options[F: Callable[..., Any]](function: F) -> F:
     """Add Nomad's agent options to a command, without listing them in the help."""
     for name in _FLAGS:
         function = option(name, help="", hidden=True, default=None)(function)

@@ -1,7 +1,5 @@
 """Checks a command's output files before its work starts, and names them once they're written."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable

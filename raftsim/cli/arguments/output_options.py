@@ -1,13 +1,12 @@
 """The options `-json` and `-t`, which select JSON or a Go template instead of a table."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
+from typing import Any
 
 import click
 
 from raftsim.base.errors import Failure
-from raftsim.cli.arguments.go_style_options import F, option
+from raftsim.cli.arguments.go_style_options import option
 from raftsim.cli.printing.output_format import OutputFormat
 
 TEMPLATE_HELP = "Format the output with a Go template (text/template)."
@@ -27,7 +26,7 @@ def form_of(template: str | None, *, as_json: bool) -> OutputFormat | None:
     return OutputFormat(template)
 
 
-def document_options(json_help: str) -> Callable[[F], F]:
+def document_options[F: Callable[..., Any]](json_help: str) -> Callable[[F], F]:
     """Add the `-json` and `-t` options to a command, using `json_help` as the help for `-json`.
 
     The command receives a single `form` parameter, which is None if neither option is set.

@@ -1,7 +1,5 @@
 """Reads the options of `raftsim run` and rejects invalid combinations."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Options shared by the commands that run scenarios: `-do`, `-mutant`, `-tier`, `-on`, and durations."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from math import inf

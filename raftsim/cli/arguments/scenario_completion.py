@@ -1,7 +1,5 @@
 """Completes the names of scenarios and mutants in a shell."""
 
-from __future__ import annotations
-
 from typing import Final
 
 import click

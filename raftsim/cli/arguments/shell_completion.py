@@ -4,8 +4,6 @@ Options are offered with one dash. Options that take a value omit the `=`, becau
 Completion functions, such as the one for scenario names, never access the network or raise exceptions.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterable, Mapping, Sequence
 

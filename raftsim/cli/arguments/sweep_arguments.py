@@ -1,7 +1,5 @@
 """Arguments that `sweep`, `shrink`, and `mutants` share: the subject and the range of seeds."""
 
-from __future__ import annotations
-
 import re
 import sys
 from typing import Final

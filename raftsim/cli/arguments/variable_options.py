@@ -1,16 +1,15 @@
 """Options and `key=value` arguments for `raftsim var`. A value can come from a file (@file) or stdin (-)."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Sequence
+from typing import Any
 
 import click
 
 from raftsim.api_client.client import Client
 from raftsim.base.errors import Failure
 from raftsim.base.input.size import read_file, read_stdin
-from raftsim.cli.arguments.go_style_options import F, option
+from raftsim.cli.arguments.go_style_options import option
 from raftsim.cli.arguments.output_options import TEMPLATE_HELP, form_of
 from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.terminal import is_terminal
@@ -61,7 +60,7 @@ def _decode(data: bytes) -> str:
         raise ValueError("the value isn't valid UTF-8") from error
 
 
-def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
+def output_options[F: Callable[..., Any]](on_terminal: str, *others: str) -> Callable[[F], F]:
     """Add -out, -template, -json, and -t to a command, combined into a single `out` parameter.
 
     `out` is either a Form or the value of -out. It defaults to `on_terminal` if stdout is a terminal, and to JSON
@@ -102,7 +101,7 @@ def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
     return decorate
 
 
-def check_index_option(help: str) -> Callable[[F], F]:
+def check_index_option[F: Callable[..., Any]](help: str) -> Callable[[F], F]:
     return option("check-index", "cas", value="<index>", type=_check_index, help=help)
 
 

@@ -1,7 +1,5 @@
 """Reads a variable specification: an HCL or JSON file with a path, a namespace, and items, as in `nomad var`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path

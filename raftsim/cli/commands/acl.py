@@ -1,7 +1,5 @@
 """`raftsim acl`: the command group, plus `acl bootstrap`, which creates the initial management token."""
 
-from __future__ import annotations
-
 import click
 
 from raftsim.api_client.client import Client, record

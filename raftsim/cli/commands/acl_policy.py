@@ -1,7 +1,5 @@
 """`raftsim acl policy`: manages policies, the named sets of rules that tokens refer to."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`raftsim acl role`: manages roles, the named lists of policies that tokens refer to."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """`raftsim acl token`: creates, lists, updates, and deletes ACL tokens."""
 
-from __future__ import annotations
-
 import sys
 from datetime import UTC, datetime
 from typing import Any

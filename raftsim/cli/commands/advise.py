@@ -1,7 +1,5 @@
 """`raftsim advise`: recommends election timeouts."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.agent.config_values import format_duration

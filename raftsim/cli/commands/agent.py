@@ -1,7 +1,5 @@
 """`raftsim agent`: runs a single server."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

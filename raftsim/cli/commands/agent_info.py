@@ -1,7 +1,5 @@
 """`raftsim agent-info`: shows a server's statistics."""
 
-from __future__ import annotations
-
 from raftsim.api_client.client import Client, record
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command

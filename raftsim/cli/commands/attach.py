@@ -1,7 +1,5 @@
 """Attaches the web UI, and either the dashboard or plain lines, to a local cluster. `demo` and `ui` both use this."""
 
-from __future__ import annotations
-
 import shlex
 import time
 import warnings

@@ -1,7 +1,5 @@
 """`raftsim check`: checks scenario files for errors."""
 
-from __future__ import annotations
-
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure

@@ -1,7 +1,5 @@
 """`raftsim cluster`: starts, stops, and injects faults into local clusters, which run in the background."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """`raftsim cluster node` and `raftsim cluster heal`: break and repair the servers of a local cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import click

@@ -1,7 +1,5 @@
 """Runs the `raftsim cluster` commands whose faults have parameters, through the same code as a live scenario."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """`raftsim cluster partition` and `raftsim cluster link`: the scenario steps with those names, on a local cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """`raftsim cluster recover`: restores the quorum of a local cluster."""
 
-from __future__ import annotations
-
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.commands.cluster_shared import (
     name_option,

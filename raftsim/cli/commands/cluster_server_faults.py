@@ -1,7 +1,5 @@
 """The subcommands of `raftsim cluster node` that are derived from the fault catalog, such as `slow` and `disk`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The options and notices that the subcommands of `raftsim cluster` share."""
 
-from __future__ import annotations
-
 import click
 
 from raftsim.cli.arguments import cluster_arguments

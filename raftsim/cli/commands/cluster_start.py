@@ -1,7 +1,5 @@
 """`raftsim cluster start`: creates a local cluster, or starts the servers that are down."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Any

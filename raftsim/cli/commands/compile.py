@@ -1,7 +1,5 @@
 """`raftsim compile`: creates the compiled build of the simulator."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from contextlib import suppress

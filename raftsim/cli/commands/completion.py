@@ -1,7 +1,5 @@
 """`raftsim completion`: prints a shell completion script."""
 
-from __future__ import annotations
-
 from typing import Final
 
 import click

@@ -1,7 +1,5 @@
 """`raftsim config`: validates and shows an agent's configuration without starting the agent."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """`raftsim demo -time=virtual`: exposes simulated servers on real HTTP ports."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """`raftsim diff`: finds the first difference between two traces."""
 
-from __future__ import annotations
-
 import click
 
 from raftsim.base.errors import BAD_INPUT

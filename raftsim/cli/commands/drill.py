@@ -1,7 +1,5 @@
 """`raftsim drill`: injects a fault into a live cluster and grades the trainee's recovery."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import time

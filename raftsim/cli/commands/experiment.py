@@ -1,7 +1,5 @@
 """`raftsim experiment`: reproduces published Raft measurements."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`raftsim explain`: describes the incidents in real server logs, or the events in a trace."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import click

@@ -1,7 +1,5 @@
 """`raftsim export`: converts a trace to another tool's format."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import nullcontext
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """`raftsim fidelity`: compares a scenario's simulated results with its results on live servers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import asdict
 from statistics import median

@@ -1,7 +1,5 @@
 """`raftsim guide`: show the manual in the terminal."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Mapping
 from typing import Final

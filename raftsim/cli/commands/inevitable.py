@@ -1,7 +1,5 @@
 """`raftsim inevitable`: finds the last point at which a failing run could still have passed."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`raftsim judge`: checks a trace for Raft invariant violations and for linearizability."""
 
-from __future__ import annotations
-
 import json
 import sys
 from contextlib import suppress

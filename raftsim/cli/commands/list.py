@@ -1,7 +1,5 @@
 """`raftsim list`: lists the available scenarios."""
 
-from __future__ import annotations
-
 import json
 from itertools import chain
 from shlex import quote

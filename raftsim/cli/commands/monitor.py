@@ -1,7 +1,5 @@
 """`raftsim monitor`: streams a server's log."""
 
-from __future__ import annotations
-
 import codecs
 from typing import Final
 

@@ -1,7 +1,5 @@
 """`raftsim mutants`: lists mutants, runs their reproducers, and measures how quickly the swarm finds them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from math import isfinite
 from typing import Any, Final

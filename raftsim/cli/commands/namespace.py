@@ -1,7 +1,5 @@
 """`raftsim namespace`: manages namespace descriptions, which variables don't require."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

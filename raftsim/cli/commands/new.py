@@ -1,7 +1,5 @@
 """`raftsim new`: creates a scenario from a commented template."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

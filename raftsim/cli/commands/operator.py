@@ -1,7 +1,5 @@
 """`raftsim operator`: commands for cluster operators."""
 
-from __future__ import annotations
-
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy
 
 operator = GoGroup(

@@ -1,7 +1,5 @@
 """`raftsim operator api`: sends an arbitrary request, using the same address and token as the other commands."""
 
-from __future__ import annotations
-
 import codecs
 import os
 import re

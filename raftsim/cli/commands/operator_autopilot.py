@@ -1,7 +1,5 @@
 """`raftsim operator autopilot`: shows and updates the autopilot configuration, and reports server health."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from raftsim.api_client.client import UNEXPECTED_RESPONSE, ApiError, Client, record, records, reported

@@ -1,7 +1,5 @@
 """`raftsim operator gossip keyring` and `root keyring`: commands for Nomad's encryption keys."""
 
-from __future__ import annotations
-
 import sys
 import time
 from datetime import UTC, datetime

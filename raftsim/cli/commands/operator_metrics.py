@@ -1,7 +1,5 @@
 """`raftsim operator metrics`: prints a server's metrics."""
 
-from __future__ import annotations
-
 import click
 
 from raftsim.api_client.client import Client

@@ -1,16 +1,15 @@
 """`raftsim operator raft`: manages membership, leadership, and log compaction."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from http import HTTPStatus
+from typing import Any
 
 from raftsim.api_client.client import ApiError, Client, record, reported
 from raftsim.api_client.raft_members import parse_members, parse_servers
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
-from raftsim.cli.arguments.go_style_options import F, GoGroup, Lazy, option
+from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, option
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import OutputFormat, show_response
 from raftsim.cli.printing.tables import columnize
@@ -55,7 +54,7 @@ raft = GoGroup(
 )
 
 
-def _peer_options(verb: str) -> Callable[[F], F]:
+def _peer_options[F: Callable[..., Any]](verb: str) -> Callable[[F], F]:
     """Add the -peer-id and -peer-address options, with help text that starts with `verb`."""
     by_id = option("peer-id", value="<id>", default="", help=f"{verb} the server with this ID.")
     by_address = option("peer-address", value="<ip:port>", default="", help=f"{verb} the server with this address.")

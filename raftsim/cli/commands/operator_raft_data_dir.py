@@ -1,7 +1,5 @@
 """`raftsim operator raft info|logs|state|peers-json`: prints the contents of a server's data directory."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,15 +1,14 @@
 """`raftsim operator scheduler`: shows and updates the stored Nomad scheduler configuration."""
 
-from __future__ import annotations
-
-from typing import Final
+from collections.abc import Callable
+from typing import Any, Final
 
 import click
 
 from raftsim.api_client.client import Client, record, reported
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
-from raftsim.cli.arguments.go_style_options import F, GoGroup, option
+from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.arguments.variable_options import check_index_option
 from raftsim.cli.printing.output_format import OutputFormat, show_response
@@ -60,7 +59,7 @@ def get_config(client: Client, *, form: OutputFormat | None) -> None:
     )  # Nomad's CLI adds these two keys.
 
 
-def _switch_options(function: F) -> F:
+def _switch_options[F: Callable[..., Any]](function: F) -> F:
     for name, (title, _) in reversed([*_SWITCHES.items(), *_PREEMPTION.items()]):
         function = option(name, default=None, help=f"{title}. Stored, but has no effect.")(function)
     return function

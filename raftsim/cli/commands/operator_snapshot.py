@@ -1,7 +1,5 @@
 """`raftsim operator snapshot`: saves, restores, inspects, and redacts snapshot files in Nomad's format."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

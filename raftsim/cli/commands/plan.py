@@ -1,7 +1,5 @@
 """`raftsim plan`: checks whether a cluster can survive one more failure at every step of a maintenance plan."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from functools import partial

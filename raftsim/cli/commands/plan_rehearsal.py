@@ -1,7 +1,5 @@
 """`raftsim plan -on`: rehearses the runbook on local servers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

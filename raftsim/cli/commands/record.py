@@ -1,7 +1,5 @@
 """`raftsim record`: turns the actions taken on a local cluster into a scenario."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`raftsim replay`: reruns a trace and compares the events."""
 
-from __future__ import annotations
-
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure

@@ -1,7 +1,5 @@
 """`raftsim schema`: prints the JSON Schema for scenario files, for use by editors and other tools."""
 
-from __future__ import annotations
-
 import json
 
 import click

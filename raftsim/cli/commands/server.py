@@ -1,7 +1,5 @@
 """`raftsim server`: lists the members that a server knows about, joins clusters, and removes failed servers."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import click

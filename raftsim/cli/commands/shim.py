@@ -1,7 +1,5 @@
 """`raftsim shim`: installs a stand-in `nomad` executable for test suites that expect one."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from pathlib import Path

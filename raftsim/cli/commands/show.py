@@ -1,7 +1,5 @@
 """`raftsim show`: draws a scenario as a timeline of servers and steps."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from textwrap import fill

@@ -1,7 +1,5 @@
 """`raftsim shrink`: reduces a failing run to the smallest scenario it can find that fails the same check."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

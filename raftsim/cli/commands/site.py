@@ -1,7 +1,5 @@
 """`raftsim site`: exports the web UI as a static site."""
 
-from __future__ import annotations
-
 import gzip
 import shlex
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """`raftsim status`: the counterpart of Nomad's job list, which is always empty because raftsim has no jobs."""
 
-from __future__ import annotations
-
 import sys
 
 import click

@@ -1,7 +1,5 @@
 """`raftsim sweep`: runs a scenario or the swarm with many seeds."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Sequence

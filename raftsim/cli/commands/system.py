@@ -1,7 +1,5 @@
 """`raftsim system`: Nomad's job maintenance commands, which are no-ops in raftsim."""
 
-from __future__ import annotations
-
 from raftsim.api_client.client import Client
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup

@@ -1,7 +1,5 @@
 """`raftsim test`: tests the user's Raft implementation."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

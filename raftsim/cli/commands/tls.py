@@ -1,7 +1,5 @@
 """`raftsim tls`: creates a certificate authority and agent certificates, like Nomad's equivalent commands."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Final

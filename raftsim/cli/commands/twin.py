@@ -1,7 +1,5 @@
 """`raftsim twin`: models an existing cluster as a scenario file, using its API or saved CLI output."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

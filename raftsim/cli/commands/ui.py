@@ -1,7 +1,5 @@
 """`raftsim ui`: shows a local cluster, recorded runs, or real server logs in the browser."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from threading import Event
 

@@ -1,7 +1,5 @@
 """`raftsim ui -attach`: shows a local cluster, and leaves it running."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from raftsim.agent.deferred_signals import DeferredSignals

@@ -1,7 +1,5 @@
 """`raftsim var`: writes, reads, locks, and deletes the cluster's replicated variables."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

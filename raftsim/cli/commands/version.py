@@ -1,7 +1,5 @@
 """`raftsim version`: prints the version."""
 
-from __future__ import annotations
-
 import sys
 
 from raftsim import __version__

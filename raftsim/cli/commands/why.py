@@ -1,7 +1,5 @@
 """`raftsim why`: prints a verdict on a running cluster, followed by its problems and how to fix them."""
 
-from __future__ import annotations
-
 import functools
 import sys
 from collections.abc import Callable, Sequence

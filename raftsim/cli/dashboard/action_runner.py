@@ -1,7 +1,5 @@
 """Runs actions in background threads, so that the dashboard stays responsive while they wait for a server."""
 
-from __future__ import annotations
-
 import threading
 from collections import Counter
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """What each key does to the cluster, the command that does the same, and how its outcome is determined."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Summarizes the cluster's state in one line, and suggests what to try next."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import NamedTuple
 

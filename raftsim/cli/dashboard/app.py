@@ -1,7 +1,5 @@
 """The dashboard's main loop."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final, NoReturn
 

@@ -1,7 +1,5 @@
 """Keeps the dashboard's view of the cluster current, whoever changes the cluster."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

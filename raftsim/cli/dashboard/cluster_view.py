@@ -1,7 +1,5 @@
 """What the dashboard knows about the cluster at one point in time."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final

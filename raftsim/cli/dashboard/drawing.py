@@ -1,7 +1,5 @@
 """Basic drawing: symbols with ASCII fallbacks, boxes, and wrapped text. Each `Text` is one line on the screen."""
 
-from __future__ import annotations
-
 import locale
 import os
 import re

@@ -1,7 +1,5 @@
 """Takes over the terminal for the dashboard, and gives it back on exit and while the process is suspended."""
 
-from __future__ import annotations
-
 import os
 import select
 import signal

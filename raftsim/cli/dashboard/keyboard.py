@@ -1,7 +1,5 @@
 """The dashboard's keys, and a decoder that finds them in the terminal's input."""
 
-from __future__ import annotations
-
 import re
 from enum import StrEnum
 from typing import Final

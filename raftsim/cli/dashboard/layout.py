@@ -1,7 +1,5 @@
 """Arranges the dashboard's panels to fit a terminal of any size."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final

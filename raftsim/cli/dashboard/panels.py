@@ -3,8 +3,6 @@
 The exceptions are URLs and commands, which are never cut because the user needs to copy them.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from typing import Final

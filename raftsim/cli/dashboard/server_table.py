@@ -1,7 +1,5 @@
 """The dashboard's table of servers."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from rich.text import Text

@@ -1,7 +1,5 @@
 """Builds the shell commands that do the same as the dashboard's keys. Each one works when pasted into a new shell."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

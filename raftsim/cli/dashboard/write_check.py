@@ -1,7 +1,5 @@
 """Checks that the dashboard's last acknowledged write is still there."""
 
-from __future__ import annotations
-
 import json
 import threading
 from http.client import HTTPException

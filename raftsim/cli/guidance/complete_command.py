@@ -1,7 +1,5 @@
 """Builds a suggested command line that's ready to run, from a command and the arguments that the user typed."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Explains how to reach or start a local cluster when a command finds no server. It never redirects the request."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final

@@ -4,8 +4,6 @@ Every command in the tree, and every phrase in `vocabulary.py`, is a pattern. A 
 starts with its words in any order, allowing for plurals and typos. The patterns that explain the most words win.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """The words that users try instead of raftsim's own, including the commands of Nomad, Consul, etcd, and Docker."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

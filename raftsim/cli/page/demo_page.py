@@ -1,7 +1,5 @@
 """Serves the web UI for a running cluster, whether its servers are live or simulated."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

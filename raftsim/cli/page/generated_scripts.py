@@ -1,7 +1,5 @@
 """Generates the web UI scripts that mirror tables in the Python code. Run this module after changing a table."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from pathlib import Path

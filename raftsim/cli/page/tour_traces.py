@@ -1,7 +1,5 @@
 """Simulates the runs listed in `web/tour_runs.py`, injecting a mutant where a run calls for one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The Web Worker's entry point on a static site. It runs commands and the grader without threads or processes."""
 
-from __future__ import annotations
-
 import json
 from contextlib import redirect_stderr, redirect_stdout
 from io import StringIO

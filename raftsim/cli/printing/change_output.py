@@ -1,7 +1,5 @@
 """Formats the changes to a live cluster, as `raftsim demo` reports them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.cli.printing.terminal import Style, role_style, styled

@@ -1,7 +1,5 @@
 """Tells the user which local cluster a command acts on. Everything goes to stderr, because scripts read stdout."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Output shared by the commands that start a cluster: environment variables and suggested next steps."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Formats the code blocks in the manual. Code is never wrapped or framed, so that it can be copied."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Suggests `raftsim compile` during a long sweep."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.base import extras, system

@@ -4,8 +4,6 @@ Secrets that come from the environment are shown as references to their variable
 was passed as an option is printed in full, because the command wouldn't work without it.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterator, Mapping

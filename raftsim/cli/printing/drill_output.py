@@ -1,7 +1,5 @@
 """What a drill prints: the briefing, the alert, a clock with the trainee's progress, and the debrief."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Prints the error that a command failed with."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Sequence

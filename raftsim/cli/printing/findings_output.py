@@ -1,7 +1,5 @@
 """The output of `raftsim test -keep-going`: a short paragraph for each finding, and a summary."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.base.phrases import counted

@@ -1,7 +1,5 @@
 """Formats a table so that it fits the terminal. A piped table has one line per row, however wide that is."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import zip_longest
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Keeps a few changing lines below a command's messages on stderr, and erases them at the end."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Formats JSON values like Go's `fmt` package does, including `%v` for lists and objects."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Any, Final

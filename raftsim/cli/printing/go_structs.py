@@ -3,8 +3,6 @@
 A template can only refer to fields that a struct has, but it can look up any key in a map.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 _MAPS: Final = ("Items", "Labels", "Tags", "config", "stats")  # These fields, and everything nested in them, are maps.

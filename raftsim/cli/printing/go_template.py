@@ -4,8 +4,6 @@ The parser compiles each value and action to a function. That function takes "do
 the template. Nested templates aren't supported.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Callable, Iterator

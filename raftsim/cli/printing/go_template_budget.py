@@ -1,7 +1,5 @@
 """Limits the work of a template. Nested loops take exponential time, and a variable can double at each assignment."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.base.input import LimitExceeded

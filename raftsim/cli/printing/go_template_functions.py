@@ -1,7 +1,5 @@
 """The built-in functions of Go's text/template, such as `eq`, `index`, and `printf`."""
 
-from __future__ import annotations
-
 import json
 import operator
 from collections.abc import Callable, Mapping

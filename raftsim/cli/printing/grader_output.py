@@ -1,7 +1,5 @@
 """The output of `raftsim test`: the violated invariant, the shortest run that violates it, and unchecked invariants."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Final

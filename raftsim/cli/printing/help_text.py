@@ -3,8 +3,6 @@
 The text is always 80 columns wide, so that it is identical in a terminal, in a pipe, and in the docs.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterable, Mapping, Sequence
 from textwrap import fill, indent

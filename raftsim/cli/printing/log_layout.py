@@ -1,7 +1,5 @@
 """Adds color and wrapping to the conclusions of `raftsim explain`."""
 
-from __future__ import annotations
-
 from raftsim.cli.printing.results import INDENT, command_line
 from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion

@@ -1,7 +1,5 @@
 """Renders a Markdown page of the manual for the terminal."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path

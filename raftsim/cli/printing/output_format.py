@@ -1,7 +1,5 @@
 """Prints a response in the format that the user selected: text, JSON, or a Go template."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any

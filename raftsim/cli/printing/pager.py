@@ -1,7 +1,5 @@
 """Shows long text in the user's pager."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

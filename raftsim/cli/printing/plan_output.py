@@ -1,7 +1,5 @@
 """The output of `raftsim plan`: the verdict, a table of the steps, and the assumptions, as text or JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import asdict
 from statistics import median

@@ -1,7 +1,5 @@
 """The output of `raftsim plan -on`: the differences from the prediction, and a table of the steps, as text or JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import asdict
 from typing import Any, Final

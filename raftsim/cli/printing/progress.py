@@ -1,7 +1,5 @@
 """Shows the progress of a long command on one terminal line, and erases that line at the end."""
 
-from __future__ import annotations
-
 import sys
 import time
 from contextlib import AbstractContextManager

@@ -1,7 +1,5 @@
 """The dialog of `raftsim cluster recover`. It shows each step with the command that does the same by hand."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Sequence

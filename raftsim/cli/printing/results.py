@@ -3,8 +3,6 @@
 On a terminal, they're colored and wrapped. Piped, each one stays a single plain line.
 """
 
-from __future__ import annotations
-
 from typing import Final, TextIO
 
 from raftsim.cli.printing.terminal import Style, styled, terminal_width, wrapped

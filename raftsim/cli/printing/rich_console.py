@@ -1,7 +1,5 @@
 """Creates the console for output that rich renders."""
 
-from __future__ import annotations
-
 import sys
 
 from rich.console import Console

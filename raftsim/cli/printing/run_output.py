@@ -1,7 +1,5 @@
 """The output of `raftsim run`: a heading, the verdict and its reason, and the command that reproduces the run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The output of `raftsim plan -runbook`, as text or JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import asdict
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The output of `raftsim sweep`: rare situations, the figures, each distinct failure, and the totals."""
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Prints tables, key-value blocks, JSON, and hints."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -3,8 +3,6 @@
 Every `stream` parameter defaults to stdout. Commands that match Nomad's output don't use this module for their results.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """`raftsim show`: draws a run as text, with one row for each server's roles and one for each step."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import groupby, pairwise
 from typing import Final

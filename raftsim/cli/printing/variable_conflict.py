@@ -1,7 +1,5 @@
 """Explains why a server rejected a change to a variable: either it's locked, or the check index is stale."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Prints a variable as a table, JSON, or HCL, in the same layout as `nomad var`."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """`raftsim run -watch`: slows down virtual time and shows a status display below the events."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator

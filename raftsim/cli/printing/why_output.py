@@ -1,7 +1,5 @@
 """Formats a diagnosis for the terminal: the verdict first, then the findings, and then the repair."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Wraps a line of text at word boundaries, and keeps commands intact so that they can be copied."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from typing import Final

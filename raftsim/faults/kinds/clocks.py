@@ -1,7 +1,5 @@
 """Faults that make a server's clock run at the wrong rate or jump forward."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, Protocol

@@ -1,13 +1,11 @@
 """Faults in a server's disk. They persist across restarts, and each one is a key of the `disk` step."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf
 from random import Random
-from typing import Any, ClassVar, Final, Protocol, Self, TypeVar
+from typing import Any, ClassVar, Final, Protocol, Self
 
 from raftsim.faults.fault import AnyFault, Effect, EffectCount, Needs, ServerFault
 from raftsim.faults.kinds.processes import Wipe
@@ -53,11 +51,8 @@ class SimulatedDisks(Protocol):
     def disk(self, name: str) -> SimulatedDisk: ...
 
 
-_Disks_contra = TypeVar("_Disks_contra", bound=Disks, contravariant=True)
-
-
 @dataclass(frozen=True)
-class DiskFault(ServerFault[_Disks_contra]):
+class DiskFault[W: Disks](ServerFault[W]):
     """A fault in a disk. It has at most one parameter."""
 
     name = "disk"
@@ -77,7 +72,7 @@ class DiskFault(ServerFault[_Disks_contra]):
         return next((parameter.key for parameter in cls.parameters().values()), cls.name)
 
     @classmethod
-    def clear(cls, world: _Disks_contra, server: str, remaining: Sequence[AnyFault], /) -> None:
+    def clear(cls, world: W, server: str, remaining: Sequence[AnyFault], /) -> None:
         if not remaining:
             world.disk(server).repair()
             return
@@ -93,7 +88,7 @@ class DiskFault(ServerFault[_Disks_contra]):
 
 
 @dataclass(frozen=True)
-class _RepeatableDiskFault(DiskFault[_Disks_contra]):
+class _RepeatableDiskFault[W: Disks](DiskFault[W]):
     """A fault that's relative to the disk's current state, so injecting it again makes a difference."""
 
     @staticmethod

@@ -1,13 +1,11 @@
 """Faults in the links between servers. Each link has one direction."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import permutations
 from random import Random
-from typing import Any, Protocol, Self, TypeVar
+from typing import Any, Protocol, Self
 
 from raftsim.faults.fault import AnyFault, Fault, Needs, ServerFault
 from raftsim.faults.parameters import Parameter, Probability, RandomChoice, parameter
@@ -35,11 +33,8 @@ class Links(CuttableLinks, Protocol):
         """Hold back all messages on these links for `for_s` seconds, then deliver them."""
 
 
-_Links_contra = TypeVar("_Links_contra", bound=CuttableLinks, contravariant=True)
-
-
 @dataclass(frozen=True)
-class LinkFault(Fault[_Links_contra]):
+class LinkFault[W: CuttableLinks](Fault[W]):
     needs = Needs.ANY_SERVER
 
     @property

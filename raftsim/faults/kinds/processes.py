@@ -1,10 +1,8 @@
 """Faults that end or pause a server's process."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from raftsim.faults.fault import AnyFault, Effect, EffectCount, Needs, ServerFault
 
@@ -32,27 +30,24 @@ class WipeableProcesses(Processes, Protocol):
         """Kill a server if it's up, and replace its disk with an empty, healthy one."""
 
 
-_Processes_contra = TypeVar("_Processes_contra", bound=Processes, contravariant=True)
-
-
 @dataclass(frozen=True)
-class Outage(ServerFault[_Processes_contra]):
+class Outage[W: Processes](ServerFault[W]):
     """The faults that leave a server down until it's restarted."""
 
     name = "outage"
     needs = Needs.ANY_SERVER
     interrupts_service = True
 
-    def unmet_precondition(self, world: _Processes_contra, /) -> str:
+    def unmet_precondition(self, world: W, /) -> str:
         return "" if world.is_up(self.server) else f"{self.server} is not running"
 
     @classmethod
-    def clear(cls, world: _Processes_contra, server: str, remaining: Sequence[AnyFault], /) -> None:
+    def clear(cls, world: W, server: str, remaining: Sequence[AnyFault], /) -> None:
         if not remaining and not world.is_up(server):
             world.restart(server)
 
     @classmethod
-    def needs_repair(cls, world: _Processes_contra, server: str, _active: Sequence[AnyFault], /) -> bool:
+    def needs_repair(cls, world: W, server: str, _active: Sequence[AnyFault], /) -> bool:
         return not world.is_up(server)
 
 

@@ -1,7 +1,5 @@
 """A fault that slows down a server's state machine."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol

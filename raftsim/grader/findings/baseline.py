@@ -3,8 +3,6 @@
 Findings are compared by symptom. Seeds can't identify them, because almost any patch changes every run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 from typing import Final

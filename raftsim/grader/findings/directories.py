@@ -1,7 +1,5 @@
 """Provide the directory for a sweep's findings."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

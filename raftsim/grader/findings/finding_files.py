@@ -1,7 +1,5 @@
 """The files that a sweep writes for a finding, which are named after its example's seed."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path

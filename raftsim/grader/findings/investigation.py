@@ -1,7 +1,5 @@
 """Turn a group of failing seeds into a finding: shrink one of its runs, record that run, and write its report."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Sequence
 from concurrent.futures import as_completed

@@ -5,8 +5,6 @@ call, redirects the process's stdout, and depends on the hash seed. A worker wou
 implementation loaded from one sweep to the next.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import subprocess

@@ -3,8 +3,6 @@
 Text from the implementation only appears in code spans and code blocks, so it can't add links, images, or mentions.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final

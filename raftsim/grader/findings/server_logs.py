@@ -1,7 +1,5 @@
 """Collect what the servers print during a run, and find the lines that they keep repeating."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, deque
 from collections.abc import Iterable

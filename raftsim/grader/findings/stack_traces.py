@@ -1,7 +1,5 @@
 """Read the stack traces of an implementation: why it crashed, and where its goroutines are stuck."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import PurePath

@@ -1,7 +1,5 @@
 """Run every seed, even after failures, and group the failing seeds by symptom."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from concurrent.futures import BrokenExecutor
 from dataclasses import dataclass, replace

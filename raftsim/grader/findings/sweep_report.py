@@ -1,7 +1,5 @@
 """The result of a sweep with all of its findings, as files and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

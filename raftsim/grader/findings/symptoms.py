@@ -1,7 +1,5 @@
 """Describe a failure by what went wrong rather than where and when, so that seeds with the same bug look alike."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass, replace
 from enum import StrEnum

@@ -4,8 +4,6 @@ A change is committed by the quorum of the configuration before it. Each server'
 configuration that it applied, so `ExpectedServer.config` is the one in effect.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 from typing import Any, ClassVar

@@ -4,8 +4,6 @@ They're more lenient than those for raftsim's own servers, because raftsim only 
 and not the order in which the call changed it.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 from typing import Any, ClassVar

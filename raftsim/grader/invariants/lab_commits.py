@@ -1,7 +1,5 @@
 """Adapt the commit rule to lab solutions, which may commit by an argument that Figure 2 leaves out."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -5,8 +5,6 @@ the vote and the new term in a crash, or give the vote to another server. Late r
 they can only elect the candidate, and its vote is checked at that point.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from raftsim.check.commitment import DurableBeforeSend

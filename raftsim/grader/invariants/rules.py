@@ -1,7 +1,5 @@
 """The invariants that an implementation is checked against, and the facts that each invariant needs."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, ClassVar, Final, NamedTuple
 

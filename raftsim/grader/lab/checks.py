@@ -3,8 +3,6 @@
 Each check runs a whole cluster in one Go process. It's named after the lab test that it mirrors.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -4,8 +4,6 @@ The build uses `go build -overlay` to substitute files, so it doesn't modify the
 keeps the solution's own labrpc and persister, with hooks, so anything that compiles against those still compiles.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Mapping

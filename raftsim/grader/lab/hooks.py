@@ -1,7 +1,5 @@
 """Insert calls to raftsim into copies of a solution's files, without changing any line numbers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

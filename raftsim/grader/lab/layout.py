@@ -1,7 +1,5 @@
 """Find the files of a lab solution, the way they import each other, and the year of their lab."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Run the program from `go_build.py` as one server, and interpret Go's crash reports."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

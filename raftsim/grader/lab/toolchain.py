@@ -1,7 +1,5 @@
 """Find the installed Go toolchain, and patch copies of its runtime so that all randomness comes from the seed."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

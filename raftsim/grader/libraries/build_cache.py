@@ -4,8 +4,6 @@ A build is prepared in a scratch directory and then renamed, so it's either comp
 lock on each directory that it uses, and only unlocked directories are deleted.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

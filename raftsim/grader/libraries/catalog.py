@@ -5,8 +5,6 @@ must not import the library itself. Start from the closest example: `pysyncobj_a
 without goroutines, or `hashicorp_raft/` for Go with them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache

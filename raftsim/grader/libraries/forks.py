@@ -1,7 +1,5 @@
 """Recognize the library in a user's directory, and detect changes to it. Nothing here writes to the directory."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Resolve, fetch, and build a Go library with the `go` command, which applies the user's proxy settings."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Run a Go adapter as one server, and reduce Go's crash reports to the library's stack frames."""
 
-from __future__ import annotations
-
 from raftsim.grader.lab.server_process import LabServer
 
 

@@ -1,7 +1,5 @@
 """Recognize a finding as a bug that has already been reported in public."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Build a pinned library unless it's cached, and load its adapter as an implementation."""
 
-from __future__ import annotations
-
 import hashlib
 import platform
 import sys

@@ -1,7 +1,5 @@
 """Describe exactly which code is tested, in a form that can be sent to another process or machine."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.grader.libraries.catalog import Library, find_library

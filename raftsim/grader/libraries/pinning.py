@@ -1,7 +1,5 @@
 """Turn the value of `-library` into an exact version or the current state of a fork."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable

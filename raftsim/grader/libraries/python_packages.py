@@ -1,7 +1,5 @@
 """Resolve and fetch a Python library with pip or uv. It goes into the build cache, not into raftsim's environment."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Compare the version numbers of Go modules and Python packages."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Final

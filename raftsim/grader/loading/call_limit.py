@@ -1,7 +1,5 @@
 """Interrupt a call into the user's code that doesn't return, for example because of an infinite loop or a deadlock."""
 
-from __future__ import annotations
-
 import signal
 import sys
 from _thread import interrupt_main

@@ -7,8 +7,6 @@ read them.
 An implementation may also add its own entries to the log. Applying those has no effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 The names in the contract are public. Existing implementations must keep working.
 """
 
-from __future__ import annotations
-
 import marshal
 from collections.abc import Callable, Mapping
 from math import inf

@@ -1,7 +1,5 @@
 """Read the optional features that an implementation declares, and draw its settings for a run."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Collection, Mapping

@@ -1,7 +1,5 @@
 """Load an implementation from a Python file or a command line, and detect which facts it exposes."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

@@ -5,8 +5,6 @@ any capitalization style. Its other keys are the fields from Figure 2, in camel 
 shown as is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import lru_cache

@@ -7,8 +7,6 @@ reset by the `start` call. `docs/reference/raft-contract.md` describes all the c
     {"do":[["save",{"term":3}],["send","n2",{"type":"RequestVoteReply"}]],"state":{"term":3,"role":"follower"}}
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """Run a user's program as a child process and exchange JSON lines with it, subject to time and size limits."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -5,8 +5,6 @@ case. A log entry can be a `(term, command)` pair, an object, or a dict. A fact 
 is read as None. An implementation may use -1, 0, or None to mean "nothing yet."
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import Enum
 from types import ModuleType

@@ -1,7 +1,5 @@
 """The reasons why a cluster can be stuck."""
 
-from __future__ import annotations
-
 from enum import StrEnum, auto
 from typing import NamedTuple
 

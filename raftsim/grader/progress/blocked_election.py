@@ -1,7 +1,5 @@
 """Explain why a cluster has no leader: which server could win, whether it campaigns, and who withholds a vote."""
 
-from __future__ import annotations
-
 from raftsim.base.phrases import listed
 from raftsim.grader.invariants.rules import MESSAGES
 from raftsim.grader.loading.state_facts import LOG

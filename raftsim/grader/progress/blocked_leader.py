@@ -1,7 +1,5 @@
 """Explain why a leader makes no progress, by following an entry until it's accepted, stored, committed, and applied."""
 
-from __future__ import annotations
-
 from raftsim.base.phrases import listed
 from raftsim.grader.invariants.rules import MESSAGES
 from raftsim.grader.progress.blockage import Blockage, Cause

@@ -1,17 +1,13 @@
 """A cluster's state at one time, and whether Raft guarantees that it makes progress from there."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from raftsim.check.reference_log import ReferenceLog
 from raftsim.grader.loading.message_forms import Sent
 from raftsim.raft.config import Config
 from raftsim.raft.roles import LEADER
-
-M = TypeVar("M", bound=Sent)
 
 
 class Transmission(NamedTuple):
@@ -114,7 +110,7 @@ class ClusterState:
         sent = [item for item in self.recent if item.message.src == sender.name]
         return [item for item in sent if recipient is None or item.message.dst == recipient.name]
 
-    def sent(self, kind: type[M], sender: ServerState, recipient: ServerState | None = None) -> list[M]:
+    def sent[M: Sent](self, kind: type[M], sender: ServerState, recipient: ServerState | None = None) -> list[M]:
         return [item.message for item in self.traffic(sender, recipient) if isinstance(item.message, kind)]
 
     def config_status(self, server: ServerState) -> str:

@@ -1,7 +1,5 @@
 """Find what blocks a cluster that has missed a deadline."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.check.violation import Violation

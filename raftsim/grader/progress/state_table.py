@@ -1,7 +1,5 @@
 """Format the servers' states, omitting whatever the implementation doesn't expose."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from raftsim.grader.loading.feature_declaration import MEMBERSHIP

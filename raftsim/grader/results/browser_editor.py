@@ -1,7 +1,5 @@
 """Test the implementation that a user writes in the web UI's editor. This code runs in a Web Worker."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from io import StringIO
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Track where the user's code is during a recorded run, and remember each server's most recent calls."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Record a failed lab check in the same form as a failed simulation: a trace, a list of faults, and clues."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -4,8 +4,6 @@ A safety violation happens during one call, so there's one place. A liveness fai
 the clues are the last exchange between the two servers that should have made progress.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import Final
 

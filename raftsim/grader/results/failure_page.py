@@ -1,7 +1,5 @@
 """Record a `raftsim test` run and write an HTML report of its failure."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Final, NamedTuple, TextIO

@@ -1,7 +1,5 @@
 """Test an implementation by running seeds until one fails, then searching for the shortest run with that failure."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import asdict, dataclass

@@ -1,7 +1,5 @@
 """Pick the few events that explain a failure: those that last changed each part of the servers' final state."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, Final

@@ -5,8 +5,6 @@ time out, and compares the end of the log in its RequestVote with the end that r
 a bug in that request, so it only counts against raftsim if the AppendEntries that the server got agree with the server.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from contextlib import redirect_stdout, suppress
 from io import StringIO

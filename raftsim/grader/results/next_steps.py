@@ -1,7 +1,5 @@
 """Recognize an implementation that fails because a part of it isn't written yet, and say what to do next."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """List what a passing test says nothing about, apart from the invariants that `rules.py` reports as unchecked."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Convert between the grader's typed plans and the general form that the swarm's shrinker works on."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import asdict, replace
 from typing import Any, Final

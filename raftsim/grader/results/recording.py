@@ -1,7 +1,5 @@
 """Record a run: its trace, its faults, the events that led to its failure, and the responsible lines of code."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ it then tries to do without each one under other random draws, and shrinks again
 A stuck run lasts until a distant deadline. So the search uses an earlier deadline, and then confirms its result.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress

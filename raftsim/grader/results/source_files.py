@@ -1,7 +1,5 @@
 """Read the lines of the user's code that a source location or a stack trace refers to."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from itertools import islice

@@ -1,7 +1,5 @@
 """Wrap an implementation as a sweep subject, so that its seeds can run in several processes."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The state that all hosts in one run share: the implementation, the network, the commands, and the call limits."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The keyed random draws of a run, with which deleting a fault leaves most later latencies and timeouts unchanged."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 from typing import Final, Self

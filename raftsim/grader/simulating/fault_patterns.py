@@ -1,7 +1,5 @@
 """The items in a plan. Each pattern chooses faults once its server is known, which may be whichever one leads."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """Start each item in a plan at the right time and on the right server."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial

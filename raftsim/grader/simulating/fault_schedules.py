@@ -5,8 +5,6 @@ extreme in each direction. Burst sizes are log-uniform, because an implementatio
 can have any magnitude.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import permutations

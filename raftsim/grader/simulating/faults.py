@@ -4,8 +4,6 @@ The faults are kept in a list so that a run can replay any subset of them. All t
 implementation's election timeout, so faults overlap with elections no matter which timeouts it uses.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Final

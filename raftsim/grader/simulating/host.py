@@ -7,8 +7,6 @@ are discarded, and the server restarts from its last saved state.
 Messages are datagrams, so there are no connections to break.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from hashlib import blake2b

@@ -1,7 +1,5 @@
 """The faults that only apply to a user's implementation."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Describe a change to several of a server's links as one step of a run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 

@@ -5,8 +5,6 @@ entries of earlier terms until it has an entry from its own term (section 5.4.2 
 check sends a command only to a leader that hasn't committed anything in its term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 

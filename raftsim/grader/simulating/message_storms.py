@@ -4,8 +4,6 @@ The recovery deadline grows with the log, because a correct leader may step back
 take a long time to simulate until that deadline, so it ends the run early.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Choose the servers that stay down while the others have to serve."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Final
 

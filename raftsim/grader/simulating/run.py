@@ -5,8 +5,6 @@ recover, as `liveness.py` describes. The client history must be linearizable. Fi
 while a minority is down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import redirect_stdout
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Deliver copies of old messages, at the times when a server is most likely to mistake them for new ones."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import replace
 from functools import partial

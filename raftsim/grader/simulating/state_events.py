@@ -16,8 +16,6 @@ When a log's first index increases, the earlier entries must be covered by a sna
 the same entries, it must have received the snapshot, which is reported as a WRITE with a chunk.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Build the model of a running cluster's state, from the checkers' view of the servers and from recent messages."""
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any, Final
 

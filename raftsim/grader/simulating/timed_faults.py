@@ -1,7 +1,5 @@
 """Keep faults in effect for a given number of election timeouts, or until the fault phase ends."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Probe an implementation with fault-free runs to check its determinism, its indexing, and the facts it exposes."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Shared helpers for the /v1/acl/ endpoints, which check that ACLs are enabled and store changes."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Generator, Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Render ACL tokens, policies, and roles in Nomad's JSON format."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Mapping
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Parse and validate the body of a request to create or update an ACL token."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Handle /v1/agent/join and /v1/agent/force-leave, which add servers to the member list or mark them as left."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.http import errors

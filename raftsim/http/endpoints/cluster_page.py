@@ -4,8 +4,6 @@ The page queries the API using the token that the user enters. It loads nothing 
 it in a frame.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64encode
 from functools import cache

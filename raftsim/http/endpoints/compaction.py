@@ -1,7 +1,5 @@
 """Handle /v1/raftsim/compaction, which reads and changes the thresholds for taking a snapshot."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 from typing import Final
 

@@ -3,8 +3,6 @@
 A client sees changes to a variable only if its token is allowed to list that variable.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Mapping
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Handle /v1/raftsim/fault and /v1/raftsim/fault/link, which inject faults into a server started with `-faults`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from raftsim.http.errors import HttpError

@@ -4,8 +4,6 @@ The root keys go through the same states as Nomad's, but they don't encrypt or s
 operators rehearse key rotation, and because clients wait for a public key to appear.
 """
 
-from __future__ import annotations
-
 import heapq
 import uuid
 from base64 import urlsafe_b64encode

@@ -1,7 +1,5 @@
 """Handle /v1/agent/monitor, which streams any server's log until the token's permissions change."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import logging

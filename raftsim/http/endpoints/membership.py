@@ -3,8 +3,6 @@
 Nomad has no such endpoint, because only its autopilot can make these changes.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.http.errors import HttpError

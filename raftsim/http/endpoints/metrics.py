@@ -1,7 +1,5 @@
 """Handle /v1/metrics, which reports this server's metrics as JSON or in the Prometheus text format."""
 
-from __future__ import annotations
-
 import socket
 from datetime import UTC, datetime
 from typing import Any, Final

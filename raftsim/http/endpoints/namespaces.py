@@ -3,8 +3,6 @@
 A namespace can hold variables without being created first. Its stored entry contains only descriptive metadata.
 """
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from collections.abc import Iterable, Sequence

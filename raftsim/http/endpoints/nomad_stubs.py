@@ -3,8 +3,6 @@
 Lists are empty, lookups find nothing, and writes are rejected with an explanation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace

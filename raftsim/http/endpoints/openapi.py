@@ -1,7 +1,5 @@
 """Handle /v1/raftsim/openapi.json, which serves the OpenAPI 3.1 description maintained in `openapi.json`."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

@@ -4,8 +4,6 @@ Nomad uses a custom encoder for the configuration and for each server in the hea
 order, and their JSON is never indented.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from datetime import UTC, datetime
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Handle /v1/operator/scheduler/configuration. The settings are stored but unused, since raftsim has no scheduler."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Split a sorted list into pages according to `per_page` and `next_token`."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable
 from typing import Any

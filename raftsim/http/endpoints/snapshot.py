@@ -4,8 +4,6 @@ Archives are never held in memory. A download is written to a temporary file fir
 response header. An upload is fully received and verified before any of it is sent to the cluster.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import AsyncGenerator, Callable, Generator, Iterator
 from typing import Any, BinaryIO, Final

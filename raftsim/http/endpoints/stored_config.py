@@ -1,7 +1,5 @@
 """Read the replicated autopilot or scheduler configuration."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Helpers for long-lived streams, which send periodic heartbeats and watch for changes to the token's permissions."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

@@ -7,8 +7,6 @@ A client that reconnects promptly with its last event ID doesn't miss any record
 too slowly, it gets a new `begin` event.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator
 from typing import Final

@@ -1,7 +1,5 @@
 """Parse variables from request bodies, and render variables and their locks in Nomad's JSON format."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

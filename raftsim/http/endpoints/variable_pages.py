@@ -4,8 +4,6 @@ A list consists of immutable parts (see machine/variable_table.py), and each par
 therefore share the work, and after a write, only the part that changed is re-encoded.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

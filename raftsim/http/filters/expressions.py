@@ -9,8 +9,6 @@ A value is "quoted", `quoted`, or a bare word. The value after `matches` is a re
 See https://developer.hashicorp.com/nomad/api-docs#filtering
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple

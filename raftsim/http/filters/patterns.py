@@ -1,7 +1,5 @@
 """Match a filter's regular expression with RE2, whose syntax Nomad uses."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -1,19 +1,14 @@
 """Apply the `filter` parameter of a request to the records of a list."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import compress
-from typing import Final, TypeVar
+from typing import Final
 
 from raftsim.http.errors import ErrorAfterAuthorization
 from raftsim.http.filters.expressions import VARIABLE, Fields, Predicate, Record, parse_filter
 from raftsim.http.filters.patterns import Search
-
-T = TypeVar("T")
-R = TypeVar("R", bound=Record)
 
 _BATCH_RECORDS: Final = 128  # A batch is encoded within one time slice.
 
@@ -32,7 +27,7 @@ class Batch:
     results: list[bool] | None = None
 
 
-FilterSlices = Generator[Batch | None, None, T]
+type FilterSlices[T] = Generator[Batch | None, None, T]
 
 
 class RequestFilter:
@@ -56,7 +51,7 @@ class RequestFilter:
         if self._has_patterns:
             yield from self._test([])
 
-    def select(self, records: list[R]) -> FilterSlices[list[R]]:
+    def select[R: Record](self, records: list[R]) -> FilterSlices[list[R]]:
         """Return the records that match. Raises HttpError."""
         if not self.text:
             return records

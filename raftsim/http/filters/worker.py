@@ -4,8 +4,6 @@ Each request is a line with a JSON array of an expression, its fields, and recor
 an array of results for the first records, or an error message.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Run a live server's regular expressions in worker processes, which start on demand."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os
@@ -9,7 +7,7 @@ from asyncio.subprocess import Process
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, closing, suppress
 from io import FileIO
-from typing import Final, NamedTuple, TypeVar, cast
+from typing import Final, NamedTuple, cast
 
 from raftsim.base.child_interpreter import launching_worker
 from raftsim.http.errors import HttpError
@@ -18,7 +16,6 @@ from raftsim.http.filters.worker import MAX_CPU_S, ran_out_of_time
 from raftsim.machine.base import Slices
 from raftsim.network.time_slices import TimeSlices
 
-T = TypeVar("T")
 WhenHalfClosed = Callable[[Callable[[], object] | None], None]  # see `ClientConnection.when_half_closed`
 
 MAX_WORKERS: Final = 4
@@ -41,7 +38,7 @@ class WorkerPool:
         self._slots = asyncio.Semaphore(MAX_WORKERS)
         self._idle: list[_Worker] = []
 
-    async def run(self, work: FilterSlices[T], when_half_closed: WhenHalfClosed = lambda _: None) -> T:
+    async def run[T](self, work: FilterSlices[T], when_half_closed: WhenHalfClosed = lambda _: None) -> T:
         """Run `work` in time slices, and send its batches to workers. Raises HttpError."""
         with closing(work):
             result = await self._time_slices.run(self._until_batch(work))
@@ -62,7 +59,7 @@ class WorkerPool:
         for _ in range(MAX_WORKERS):
             self._slots.release()
 
-    def _until_batch(self, work: FilterSlices[T]) -> Slices[Batch | T]:
+    def _until_batch[T](self, work: FilterSlices[T]) -> Slices[Batch | T]:
         try:
             while (batch := next(work)) is None or not self._enabled:
                 yield

@@ -5,8 +5,6 @@ candidate wins a majority. In the series with differing logs, every log has a di
 servers can't win.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.measure.published.election_trial import Election, elect

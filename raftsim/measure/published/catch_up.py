@@ -9,8 +9,6 @@ Given a first round of duration d, a ratio r, and an election timeout T, round k
 therefore promoted after round 1 + ceil(ln(T/d) / ln r), provided that's at most ten.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from math import ceil, log
 from typing import Final

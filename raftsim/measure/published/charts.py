@@ -1,7 +1,5 @@
 """Plot the lines in an experiment's report as terminal text or SVG."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from html import escape

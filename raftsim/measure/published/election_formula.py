@@ -9,8 +9,6 @@ candidate. The distance between the first and the c-th of s uniform draws follow
 the probability is a binomial tail.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import comb
 

@@ -1,7 +1,5 @@
 """Simulate a single leader election and measure how long it takes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 from typing import Final

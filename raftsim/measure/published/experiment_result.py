@@ -4,8 +4,6 @@ A `Part` is a series in which each trial measures several values. `add_series` c
 values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import sqrt

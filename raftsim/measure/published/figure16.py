@@ -10,8 +10,6 @@ whereas LogCabin did both in parallel. The write therefore extends the window in
 candidates.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Final
 

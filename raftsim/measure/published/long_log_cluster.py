@@ -1,7 +1,5 @@
 """A simulated cluster with a long log, which new servers receive over low-bandwidth links."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import replace
 from random import Random

@@ -9,8 +9,6 @@ It also shows that a single rejected Append is enough to find the last index at 
 the follower's log is.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from math import sqrt
 from typing import Final

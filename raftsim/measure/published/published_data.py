@@ -1,7 +1,5 @@
 """Load the published results from published.json."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from importlib.resources import files

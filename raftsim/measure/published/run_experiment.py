@@ -1,7 +1,5 @@
 """Run an experiment's trials and compare the results with the expected values."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import Executor
 from dataclasses import dataclass, field

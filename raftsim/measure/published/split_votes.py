@@ -4,8 +4,6 @@ Timeouts are drawn from [1, 2], and the latency is one-way. The probability is a
 without simulation, so this experiment serves as a check on the simulator.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from math import sqrt
 from typing import Final

@@ -16,8 +16,6 @@ each follower that has to receive every entry. It doesn't reproduce the results 
 half as fast. The model doesn't include contention between LogCabin's threads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any, Final

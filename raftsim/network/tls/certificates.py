@@ -3,15 +3,13 @@
 As in Nomad, keys are EC P-256. Descriptions have the same rows as `nomad tls ca info` and `nomad tls cert info`.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from typing import Final, TypeVar
+from typing import Final
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
@@ -37,7 +35,6 @@ _SUBJECT: Final = {
     "organizational_unit": NameOID.ORGANIZATIONAL_UNIT_NAME,
 }
 _USAGES: Final = (ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH)
-E = TypeVar("E", bound=x509.ExtensionType)
 _SignerKey = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
 
 
@@ -136,7 +133,7 @@ def permitted_domains(certificate: x509.Certificate) -> list[str]:
     return [name.value for name in permitted or () if isinstance(name, x509.DNSName)]
 
 
-def _extension(certificate: x509.Certificate, kind: type[E]) -> E | None:
+def _extension[E: x509.ExtensionType](certificate: x509.Certificate, kind: type[E]) -> E | None:
     return next((extension.value for extension in certificate.extensions if isinstance(extension.value, kind)), None)
 
 

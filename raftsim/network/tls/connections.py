@@ -8,8 +8,6 @@ The protocol above gets its transport immediately, so its timeouts and limits al
 buffered until the handshake completes, and it receives no input until then.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ssl

@@ -3,8 +3,6 @@
 If a file can't be used, these functions raise a TlsError that includes its name.
 """
 
-from __future__ import annotations
-
 import ssl
 from pathlib import Path
 from typing import NoReturn

@@ -1,7 +1,5 @@
 """Translates OpenSSL's handshake errors into readable messages."""
 
-from __future__ import annotations
-
 import ssl
 from typing import Final
 

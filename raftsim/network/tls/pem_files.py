@@ -1,7 +1,5 @@
 """Reads and writes certificate and key files, using the same filenames as Nomad."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from types import ModuleType

@@ -1,7 +1,5 @@
 """Manages TLS for a server's ports: loads and reloads the contexts for new connections, and checks peer names."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import ssl

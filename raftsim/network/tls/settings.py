@@ -1,7 +1,5 @@
 """An agent's TLS settings, and the allowed protocol versions and cipher suites."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 

@@ -5,8 +5,6 @@ responses can arrive in any order. Tags and field order are part of the protocol
 CLIENT_VERSION.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Final
 

@@ -8,8 +8,6 @@ This only authenticates the servers at the start of a connection. It doesn't enc
 tampering. Use TLS for that.
 """
 
-from __future__ import annotations
-
 import hmac
 import secrets
 from collections.abc import Callable, Iterator

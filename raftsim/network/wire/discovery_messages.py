@@ -3,8 +3,6 @@
 They use the RPC port, and the connection closes after the response. The protocol is described in `server/discovery.py`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Final
 

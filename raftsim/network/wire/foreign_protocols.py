@@ -1,7 +1,5 @@
 """Detects HTTP or TLS traffic sent to the RPC port, and HTTP servers that were dialed by mistake."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.network.addresses import RPC_PORT

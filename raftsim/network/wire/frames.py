@@ -3,8 +3,6 @@
 The length is checked before the payload is buffered, so a bogus length can't make the receiver allocate memory.
 """
 
-from __future__ import annotations
-
 from struct import Struct
 from typing import Final
 

@@ -9,8 +9,6 @@ Hello therefore starts with the server's protocol version and the oldest version
 never move.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

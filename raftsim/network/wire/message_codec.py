@@ -4,8 +4,6 @@ Tags and field order are part of the protocol. New fields can be appended (see `
 sent to servers that support the PEER_PROTOCOL version that introduced it (see `server/rolling_upgrades.py`).
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.machine.decoder import peek_tag

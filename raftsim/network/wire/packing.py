@@ -1,9 +1,7 @@
 """Converts plain data to msgpack and back, rejecting anything that isn't plain data."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 import msgpack
 
@@ -11,8 +9,6 @@ from raftsim.machine import packing
 from raftsim.machine.decoder import decode, decode_trusted, with_empty_container
 from raftsim.machine.value_count import MAX_VALUES, TooManyValues
 from raftsim.raft.errors import ProtocolViolation
-
-T = TypeVar("T")
 
 
 def pack(plain: Any) -> bytes:
@@ -39,7 +35,7 @@ def unpack(payload: bytes) -> Any:
         raise _violation(error) from None
 
 
-def unpack_with_body(payload: bytes, read: Callable[[Any], T], path: tuple[int, ...], limited: bool = False) -> T:
+def unpack_with_body[T](payload: bytes, read: Callable[[Any], T], path: tuple[int, ...], limited: bool = False) -> T:
     """Decode a record whose body, at the array indexes in `path`, is a state machine's query or result.
 
     The body is exempt from MAX_VALUES, but only once `read` has accepted the envelope around it. If `limited` is set,

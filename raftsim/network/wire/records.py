@@ -7,17 +7,13 @@ New fields can be appended to a form. Older servers ignore them, and messages fr
 them. Only add a field if it's safe to ignore.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import fields
 from operator import attrgetter, call
-from typing import Any, Final, Generic, NamedTuple, NoReturn, TypeVar
+from typing import Any, Final, NamedTuple, NoReturn
 
 from raftsim.raft.errors import ProtocolViolation
-
-T = TypeVar("T")
 
 MAX_NUMBER: Final = (1 << 63) - 1  # leaves room to increment a number and still send it
 
@@ -27,7 +23,7 @@ class Field(NamedTuple):
     write: Callable[[Any], Any] | None = None  # converts to plain data, or None if no conversion is needed
 
 
-class Form(Generic[T]):
+class Form[T]:
     """The encoding of one dataclass under one tag.
 
     `later` holds defaults for the most recently added fields, which messages from older servers don't include.
@@ -58,7 +54,7 @@ class Form(Generic[T]):
         return plain[: self.length] if missing <= 0 else plain + self.later[-missing:]
 
 
-class Family(Generic[T]):
+class Family[T]:
     """A set of forms with distinct tags."""
 
     def __init__(self, description: str, *forms: Form[Any]) -> None:

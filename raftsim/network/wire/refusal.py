@@ -1,7 +1,5 @@
 """The refusal frame, which a server sends instead of a Hello to explain why it's rejecting a connection."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.network.wire.frames import frame

@@ -1,7 +1,5 @@
 """Summarize a drill: a timeline of the trainee's commands, the times to detect and repair, and a grade."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """Measure how far a drill's cluster is from being repaired."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final

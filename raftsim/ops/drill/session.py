@@ -1,7 +1,5 @@
 """Run a drill: inject a scenario's faults into a local cluster, for the trainee to find and repair."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, nullcontext, suppress

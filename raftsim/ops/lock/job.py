@@ -1,7 +1,5 @@
 """Find, signal, and stop the processes of a job."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Callable

@@ -4,8 +4,6 @@ This process talks to the servers, and tells the supervisor about each renewal. 
 that the whole job has exited. Otherwise, it lets the lock expire.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The messages between `var lock` and its supervisor. A deadline is a value of the system's monotonic clock."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 # To the supervisor

@@ -4,8 +4,6 @@ The supervisor has its own session and never uses the network or the terminal. S
 `var lock` is killed, paused, or blocked.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

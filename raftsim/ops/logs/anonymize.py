@@ -1,7 +1,5 @@
 """Remove identifying information from logs that have been read, so that nothing derived from them can contain it."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from typing import Final

@@ -1,7 +1,5 @@
 """Take values from a pattern's named groups. A part of a name or address is worse than no value at all."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

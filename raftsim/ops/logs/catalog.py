@@ -32,8 +32,6 @@ servers outside any distribution, and the others get just the description. `proc
 product's facts whose instructions follow the step.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Match a line against the messages of the Raft timeline, and extract their fields."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

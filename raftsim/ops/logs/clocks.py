@@ -1,7 +1,5 @@
 """Put events in order, despite missing years, coarse timestamps, reversed logs, and clock skew."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Drop the events that are a normal part of creating a cluster, but would look like faults."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from raftsim.ops.logs.events import Event

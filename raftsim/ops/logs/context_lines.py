@@ -1,7 +1,5 @@
 """Keep the lines that a person would read after the warnings and errors: hints of trouble, and how each log ends."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Recognize one server's log in several files, such as a log file and an export of the journal."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence

@@ -1,7 +1,5 @@
 """Group every warning and error by template, so that a line is visible even if raftsim doesn't know what it means."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Render the digest as a section of the HTML report."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from raftsim.ops.logs.digest import Digest, Group

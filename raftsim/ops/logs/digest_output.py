@@ -1,7 +1,5 @@
 """Format the digest as text and JSON. The HTML report uses the same headings and captions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, Final

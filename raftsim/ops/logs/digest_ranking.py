@@ -1,7 +1,5 @@
 """Order the digest's groups so that the line that explains an outage is among the few that are shown."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Shorten long log lines for display without losing the inner error."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.ops.logs.inner_errors import find_error

@@ -1,7 +1,5 @@
 """Group events into incidents: elections, lost leaders, and unreachable servers."""
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping

@@ -5,8 +5,6 @@ The outer parts say what the server was doing, and the last part says why it fai
 `inner_errors.toml`.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Load and validate the catalogs. `catalog.py` describes their format."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Collection, Iterable, Iterator

@@ -1,7 +1,5 @@
 """One record of a server log, without its wrappers and in the same form for every log format."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import IntEnum

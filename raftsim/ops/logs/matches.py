@@ -1,7 +1,5 @@
 """Match log lines against the catalogs, and keep a bounded summary of the results."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field

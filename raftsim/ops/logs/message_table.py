@@ -1,7 +1,5 @@
 """Merge messages.toml with each product's log table, as described in `products/log_tables.py`."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from importlib.resources import files

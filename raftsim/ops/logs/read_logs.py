@@ -4,8 +4,6 @@ The files are read once. Products, servers, and clocks depend on lines in all fi
 only then are the kept lines matched against the catalogs.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -5,8 +5,6 @@ that has the form of an address, an ID, a path, or a secret is replaced, as is a
 Names that are plain words can only be recognized by their context, so `learn` must see every text first.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable

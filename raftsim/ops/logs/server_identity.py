@@ -1,7 +1,5 @@
 """Work out which server wrote each line, and replace addresses and IDs with server names."""
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Collect the events of the Raft timeline in bounded memory."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from math import inf

@@ -3,8 +3,6 @@
 Horizontal positions are percentages of the width, so that text doesn't shrink on a phone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise

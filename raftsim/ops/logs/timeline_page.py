@@ -1,7 +1,5 @@
 """Render the conclusions and the digest as a single HTML document without scripts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Decides a plan's outcome. Each step gets the worse of its forecast and its simulation, and "safe" needs both."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 

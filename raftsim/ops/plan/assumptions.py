@@ -1,7 +1,5 @@
 """Lists the simplifications and settings that a plan's outcome rests on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from raftsim.ops.plan.autopilot_rules import autopilot_rules

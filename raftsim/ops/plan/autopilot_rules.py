@@ -1,7 +1,5 @@
 """Derives when a product's autopilot changes the members, from the same settings that the simulation uses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from math import inf

@@ -1,7 +1,5 @@
 """The state of a cluster's servers at one point in a plan, and the changes that autopilot can make to it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import reduce

@@ -4,8 +4,6 @@ A plan's own runs are too few for a percentile, and too slow to repeat. A failov
 network, and which voters are up, so it's simulated on its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto

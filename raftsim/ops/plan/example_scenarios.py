@@ -1,7 +1,5 @@
 """Scenarios that demonstrate a maintenance plan: the whole plan, and the shortest unsafe run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Final
 

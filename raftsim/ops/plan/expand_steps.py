@@ -1,7 +1,5 @@
 """Splits compound steps, so that the worst point inside each one becomes a step that is checked."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace

@@ -3,8 +3,6 @@
 A simulation shows one choice of servers and one timing of autopilot. The forecast covers all of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """Lists what else can fail during a plan: a server, its disk, a link, or a whole zone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations

@@ -1,7 +1,5 @@
 """Points out what a plan accepts, but may have read differently than its author meant."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

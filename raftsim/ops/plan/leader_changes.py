@@ -3,8 +3,6 @@
 A simulation picks one leader. The real one can be any voter if the model doesn't specify it, or after an election.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Applies one verb to one server, using only the operations that are verified for the product."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Final

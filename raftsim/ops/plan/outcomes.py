@@ -1,7 +1,5 @@
 """The outcomes of a plan. Their values appear in `raftsim plan -json`."""
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 Outcome = Literal["outage", "impossible", "unknown", "no-fault-tolerance", "safe"]

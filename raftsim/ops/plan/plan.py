@@ -1,7 +1,5 @@
 """Defines a maintenance plan: a cluster, an operator's steps, and the scenarios that are built from them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache

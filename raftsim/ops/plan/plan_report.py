@@ -1,7 +1,5 @@
 """`raftsim plan -report`: writes a page that replays the plan, its gravest failure, and a safe order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from itertools import groupby

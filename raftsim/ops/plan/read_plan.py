@@ -1,7 +1,5 @@
 """Reads a maintenance plan from a scenario file and optional inline steps."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable
 

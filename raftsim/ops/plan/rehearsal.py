@@ -1,7 +1,5 @@
 """Simulates one stage of a plan with one seed, and tries every further failure after it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Builds a plan's runbook as data: the product's commands in order, with a check after each step."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from typing import Final, TypedDict

@@ -4,8 +4,6 @@ The search uses the forecast, and `suggest` confirms its result with a full asse
 the work on a server takes, so it stays with the step before it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import count, islice

@@ -3,8 +3,6 @@
 `copy.deepcopy` can't copy one, because the copy's callbacks would still act on the original.
 """
 
-from __future__ import annotations
-
 import pickle
 from io import BytesIO
 from random import Random

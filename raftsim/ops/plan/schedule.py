@@ -4,8 +4,6 @@ A seed's stages run in order, each from the previous one's checkpoint. Their fur
 run in parallel with the later stages. That takes temporary files. Without them, one worker does all of a seed's work.
 """
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Executor, Future, as_completed, wait

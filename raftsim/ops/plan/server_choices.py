@@ -1,7 +1,5 @@
 """Lists the servers that a step's selector can match, without simulating the cluster."""
 
-from __future__ import annotations
-
 from itertools import chain, product
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Finds the ID that the real product knows a server by. A name in a model is never used as an ID."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Shrinks an unsafe plan to the shortest scenario that reproduces its problem."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from raftsim.bughunt.sweep.seed_result import signature

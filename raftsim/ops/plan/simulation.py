@@ -1,7 +1,5 @@
 """A simulated cluster that follows a plan, and the checkpoints from which any process can continue it."""
 
-from __future__ import annotations
-
 import pickle
 from contextlib import suppress
 from dataclasses import dataclass, replace

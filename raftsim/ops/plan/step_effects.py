@@ -1,7 +1,5 @@
 """Lists every state that one step of a plan can lead to."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import zip_longest

@@ -1,7 +1,5 @@
 """Rates each step of a plan, and estimates its downtime, from simulations with several seeds."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import groupby

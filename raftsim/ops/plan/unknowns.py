@@ -1,7 +1,5 @@
 """Finds the missing facts that a plan's outcome depends on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import chain, combinations

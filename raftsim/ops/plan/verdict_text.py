@@ -1,7 +1,5 @@
 """Describes a plan's assessment in sentences, which the terminal output and the report share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import ceil, floor
 from typing import Final

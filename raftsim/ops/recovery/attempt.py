@@ -4,8 +4,6 @@ Every decision comes from the current disks and statuses, so running a recovery 
 No server is wiped until it has a backup and the survivor's new history has a leader.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Plan a local cluster's recovery from its disks alone, so that no server has to respond. This module does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

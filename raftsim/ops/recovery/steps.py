@@ -1,7 +1,5 @@
 """The steps of a recovery. Each one is safe to repeat, and raises ClusterError, StorageError, or OSError on failure."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Decide what the model of an observed cluster contains, and how much of it is known."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto

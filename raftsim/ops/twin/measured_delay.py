@@ -1,7 +1,5 @@
 """Derive a model's network delay from the round trips that a raftsim leader measured."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raftsim.measure.advice_inputs import NoAdvice, read_measurements

@@ -1,7 +1,5 @@
 """Summarize a model for the terminal: the cluster's state, the assumptions, and what's missing."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

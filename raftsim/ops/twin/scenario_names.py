@@ -1,7 +1,5 @@
 """Derive distinct names for servers and zones that scenario files accept. These names are never used as IDs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 from itertools import count

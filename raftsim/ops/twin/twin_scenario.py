@@ -1,7 +1,5 @@
 """Format the model of a real cluster as a scenario file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import asdict
 from typing import Any

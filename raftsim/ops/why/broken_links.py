@@ -1,7 +1,5 @@
 """Finds the running servers whose network links keep a cluster from electing a leader."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from raftsim.ops.why.cluster_state import ClusterState

@@ -1,7 +1,5 @@
 """Defines `Case`, the input of every rule: one cluster's proven state, with its product's commands."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

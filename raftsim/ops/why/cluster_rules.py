@@ -1,7 +1,5 @@
 """The rules about a cluster as a whole, and about this machine's access to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from shlex import quote
 

@@ -1,7 +1,5 @@
 """Proves what it can about one cluster: its leader, whether writes commit, and how many failures it tolerates."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """Builds raftsim command lines that work whichever server or cluster the user's shell points to."""
 
-from __future__ import annotations
-
 import shlex
 
 from raftsim.products.observation import LocalProcess

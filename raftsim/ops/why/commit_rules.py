@@ -1,7 +1,5 @@
 """The rules about entries that commit late or never. For raftsim, `status_rules.py` has more precise ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from raftsim.ops.why.case import Case, keys_of

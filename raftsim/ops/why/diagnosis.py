@@ -1,7 +1,5 @@
 """Turns a survey into a diagnosis by running every rule on every cluster. No rule can suppress other rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from enum import StrEnum

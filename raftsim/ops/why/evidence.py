@@ -1,7 +1,5 @@
 """Describes what was observed about a server, one fact per sentence."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

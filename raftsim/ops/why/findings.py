@@ -1,7 +1,5 @@
 """Findings: problems with a cluster as data, with their evidence and repair steps. This module imports no rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Describes what a diagnosis couldn't verify, and which access would settle it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from raftsim.base.phrases import listed

@@ -1,7 +1,5 @@
 """Finds the servers that share a cluster's gossip pool without being its members."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from raftsim.ops.why.roster import Server

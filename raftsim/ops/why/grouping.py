@@ -1,7 +1,5 @@
 """Groups the observations of one round by the cluster that each server belongs to."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from raftsim.products.observation import Observation, Source, host_in

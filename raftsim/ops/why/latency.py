@@ -4,8 +4,6 @@ A quorum only waits for its fastest members, so a slow one does no harm until an
 machine's requests take isn't used, because it also depends on this machine.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Finds the server that claims to lead a cluster, and what it reported over the rounds of a survey."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import takewhile

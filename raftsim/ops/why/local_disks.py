@@ -1,7 +1,5 @@
 """Reads what only a repair needs from a local cluster: the logs of servers that can't respond."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

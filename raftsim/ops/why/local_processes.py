@@ -1,7 +1,5 @@
 """Reads the state of the processes if an address belongs to a local cluster of raftsim servers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path

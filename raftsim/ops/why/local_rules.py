@@ -1,7 +1,5 @@
 """The rules for what only a local cluster shows: injected faults, deleted files, and peers that aren't its servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from raftsim.ops.why.case import Case, keys_of

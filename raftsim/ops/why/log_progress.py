@@ -4,8 +4,6 @@ Heartbeats and reads keep working when followers can't append, so contact says n
 index gives None, and never counts for or against a server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from statistics import median_low

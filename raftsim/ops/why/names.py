@@ -1,7 +1,5 @@
 """Chooses short, distinct display names. They only appear in text, never in commands or as identifiers."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Describes a running cluster for `raftsim twin`, from the same diagnosis that `raftsim why` prints."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.api_client.client import ApiError

@@ -5,8 +5,6 @@ descriptors can't accept. Autopilot removes a server whose gossip fails, however
 can have every entry, yet respond too late to elect or keep a leader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 from typing import Final

@@ -1,7 +1,5 @@
 """The rules about raftsim servers that were removed on request. Such a server isn't a problem of the cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from shlex import quote
 

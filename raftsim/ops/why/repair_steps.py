@@ -1,7 +1,5 @@
 """Builds repair steps. Commands identify servers by their real IDs, and every value is quoted for the shell."""
 
-from __future__ import annotations
-
 from shlex import quote
 
 from raftsim.ops.why.case import Case

@@ -1,7 +1,5 @@
 """Renders a diagnosis as a headline and as the document that `raftsim why -json` prints."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Matches the observations of one cluster to its members, so that each server has all of its evidence in one place."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

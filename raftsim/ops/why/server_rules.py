@@ -1,7 +1,5 @@
 """The rules about individual servers. Every state that shows a problem has exactly one rule."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 

@@ -5,8 +5,6 @@ entries. An open port or an old report isn't enough. A server's own account take
 lag in both directions.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final

@@ -4,8 +4,6 @@ The functions take a status and return sentences. If only the leader has the inf
 to query.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.raft import vote_refusals

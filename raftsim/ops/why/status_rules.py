@@ -1,7 +1,5 @@
 """The rules for the details that only a raftsim status has, such as the reasons why votes were rejected."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from shlex import quote
 from typing import Final

@@ -1,7 +1,5 @@
 """Explains a single subject for `raftsim why SUBJECT`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final, TypedDict
 

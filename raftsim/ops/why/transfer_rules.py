@@ -1,7 +1,5 @@
 """The rules about followers that are catching up, which only a raftsim leader reports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from raftsim.ops.why.case import Case

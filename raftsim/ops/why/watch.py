@@ -1,7 +1,5 @@
 """Observes a cluster until its diagnosis is stable or the time is up. This is the only stage that does I/O."""
 
-from __future__ import annotations
-
 import json
 import os
 import time

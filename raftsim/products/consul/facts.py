@@ -1,7 +1,5 @@
 """Consul's behavior and operator commands."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.products.facts import OlderReleases

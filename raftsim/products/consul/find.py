@@ -1,7 +1,5 @@
 """Recognize a Consul server, and read the environment variables of the `consul` CLI."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.api_client.tls_options import TlsOptions

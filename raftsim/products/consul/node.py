@@ -1,7 +1,5 @@
 """Run a Consul server in a local cluster. Test keys are stored in its KV store."""
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Observes a Consul server."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from http import HTTPStatus
 from typing import Final

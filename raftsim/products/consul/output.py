@@ -1,7 +1,5 @@
 """Parse `consul members`, and recognize Consul's output in the shared `hashicorp/` formats."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

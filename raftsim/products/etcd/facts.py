@@ -1,7 +1,5 @@
 """etcd's behavior and operator commands."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

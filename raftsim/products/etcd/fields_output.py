@@ -1,7 +1,5 @@
 """Convert the `fields` format of etcdctl to the documents that its `json` format has."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Recognize an etcd server, and read the environment variables of `etcdctl`."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.api_client.tls_options import TlsOptions

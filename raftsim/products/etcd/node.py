@@ -1,7 +1,5 @@
 """Run an etcd server in a local cluster. raftsim identifies members by name, because etcd assigns their IDs."""
 
-from __future__ import annotations
-
 import time
 from base64 import b64decode, b64encode
 from contextlib import suppress

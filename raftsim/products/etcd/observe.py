@@ -1,7 +1,5 @@
 """Observes an etcd member through its JSON gateway."""
 
-from __future__ import annotations
-
 import os
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Parse `member list`, `endpoint status`, `endpoint health`, and `alarm list` from etcdctl, in all text formats."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Convert the `simple` and `table` formats of etcdctl to the documents that its `json` format has."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any, Final

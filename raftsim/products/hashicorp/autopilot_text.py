@@ -3,8 +3,6 @@
 Indentation is ignored, because it's often lost when the text is pasted.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

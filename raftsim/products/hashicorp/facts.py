@@ -1,7 +1,5 @@
 """Facts and operator commands shared by the products that are built on hashicorp/raft."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The base class for Nomad and Consul nodes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Parse the gossip members of Nomad and Consul. Gossip shows which servers are up, but not which are Raft members."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 

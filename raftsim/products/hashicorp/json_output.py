@@ -3,8 +3,6 @@
 The products use the same keys but spell them differently, such as `LastContact` and `last_contact`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final

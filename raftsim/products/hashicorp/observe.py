@@ -1,7 +1,5 @@
 """Observes a server through the agent and operator APIs that Nomad and Consul share."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from http import HTTPStatus

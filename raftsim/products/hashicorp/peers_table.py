@@ -1,7 +1,5 @@
 """Parse the table that `operator raft list-peers` prints in Nomad, Consul, and Vault."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ A leader's main loop blocks while it syncs the log, and the last index only adva
 the heartbeats. So if the leader's disk hangs, only the metrics differ from an idle cluster's.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import islice
 from typing import Any, Final

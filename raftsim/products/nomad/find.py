@@ -4,8 +4,6 @@ Nomad doesn't need a finder. The general options already read its environment va
 probe matches. The functions here confirm that default. Both take a function that sends an anonymous request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from http import HTTPStatus
 from typing import Final

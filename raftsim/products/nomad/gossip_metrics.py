@@ -4,8 +4,6 @@ The API lists a suspected server as alive for 30 seconds or more, and autopilot 
 then, only the metrics show that gossip is failing.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.products.observation import GossipActivity

@@ -1,7 +1,5 @@
 """Run a Nomad server in a local cluster. Test keys are stored as Nomad variables."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.local_cluster.cluster_spec import NodePlan

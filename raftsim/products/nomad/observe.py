@@ -1,7 +1,5 @@
 """Observes a Nomad server."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Parse `nomad server members`. Nomad's other output is in the shared `hashicorp/` formats."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

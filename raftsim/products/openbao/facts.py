@@ -1,7 +1,5 @@
 """OpenBao's documented behavior and operator commands. Where the documentation has no timings, Vault's apply."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Recognize an OpenBao server, and read the environment variables of the `bao` CLI."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

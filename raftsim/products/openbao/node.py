@@ -1,7 +1,5 @@
 """Run an OpenBao server in a local cluster, in the same way as a Vault server."""
 
-from __future__ import annotations
-
 import os
 from typing import Any, Final
 

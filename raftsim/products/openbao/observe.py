@@ -1,7 +1,5 @@
 """Observe an OpenBao server through the API that it shares with Vault."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.products.openbao.facts import FACTS

@@ -1,7 +1,5 @@
 """Recognize OpenBao's saved output. Vault's reader parses it, and only the command line tells them apart."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.products.openbao.facts import FACTS

@@ -1,7 +1,5 @@
 """raftsim's own behavior and operator commands."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.products.facts import RAFTSIM, Product

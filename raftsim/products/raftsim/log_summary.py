@@ -1,7 +1,5 @@
 """Summarizes a raftsim server's log from its status."""
 
-from __future__ import annotations
-
 from raftsim.products.observation import LogSummary, Origin
 from raftsim.products.raftsim.observe import members_in
 from raftsim.server.status_types import ServerStatus

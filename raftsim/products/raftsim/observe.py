@@ -1,7 +1,5 @@
 """Observes a raftsim server through its status, which doesn't require a token."""
 
-from __future__ import annotations
-
 import re
 from http import HTTPStatus
 from typing import Final, cast

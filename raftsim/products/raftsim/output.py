@@ -1,7 +1,5 @@
 """Parse a raftsim leader's status (/v1/raftsim/status), which shows which members are up."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final, cast

@@ -1,7 +1,5 @@
 """Find signs of a follower's slow disk in the leader's status. A follower's responses wait for its syncs."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.server.status_types import ServerStatus

@@ -1,7 +1,5 @@
 """Vault's behavior and operator commands."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Recognize a Vault server, and read the environment variables of the `vault` CLI."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from raftsim.products.finder import Finder, variable

@@ -4,8 +4,6 @@ raftsim initializes the cluster and unseals each server after it starts. Vault's
 term, so they're read from its log.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """Observes a Vault server. Only the active server can list the members, and no server reports its own ID."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from http import HTTPStatus

@@ -3,8 +3,6 @@
 In Vault, a server's ID is also its name.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Send a scenario's requests to simulated agents, from a client process on a separate host."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Coroutine

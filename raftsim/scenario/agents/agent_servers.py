@@ -1,7 +1,5 @@
 """Set up a scenario's agents, which are configured like the servers of a local cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property, partial
 from ipaddress import IPv4Network

@@ -1,7 +1,5 @@
 """Run scenarios on whole agents in virtual time. Requests go through the HTTP API and the client protocol."""
 
-from __future__ import annotations
-
 import atexit
 import threading
 from collections.abc import Callable, Iterable, Mapping

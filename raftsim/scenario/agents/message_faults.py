@@ -1,7 +1,5 @@
 """Lose and duplicate whole messages between agents. TCP would hide those faults if they applied to its segments."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from random import Random
 

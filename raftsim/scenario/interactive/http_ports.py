@@ -1,7 +1,5 @@
 """An HTTP port for every simulated server. Requests reach the server as simulation events."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """Record every external input to a simulated cluster, so that the run can be replayed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Protocol

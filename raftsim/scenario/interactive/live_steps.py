@@ -1,7 +1,5 @@
 """Run individual steps from the web UI on a running local cluster."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """The speed of virtual time, which users can change, pause, and single-step."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from threading import Lock
 from typing import Final

@@ -1,7 +1,5 @@
 """A simulated scenario target with a controllable clock. A wait in virtual time runs in short slices of real time."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ A new run may elect a different leader. So after each leader change, the scenari
 that was the leader in the recorded run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from math import ceil
 from typing import Final

@@ -1,7 +1,5 @@
 """Replay a simulated cluster's history as fast as possible, up to a given point."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from math import inf

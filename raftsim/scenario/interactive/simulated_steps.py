@@ -1,7 +1,5 @@
 """Run the steps that a user requests in the web UI, between simulation events."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
 from concurrent.futures import Future

@@ -3,8 +3,6 @@
 A new cluster replays the run up to that point, with the same seed and the same external inputs.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping

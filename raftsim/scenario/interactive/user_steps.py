@@ -1,7 +1,5 @@
 """Run individual steps for a web UI user, and record them as a scenario."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable

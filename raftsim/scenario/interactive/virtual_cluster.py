@@ -1,7 +1,5 @@
 """A simulated cluster that users can watch. It advances in short turns and accepts their input between events."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections.abc import Callable, Coroutine, Iterator

@@ -1,19 +1,17 @@
 """The types of the values that Python programs pass to steps."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from datetime import timedelta
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
-Duration: TypeAlias = str | float | timedelta
+type Duration = str | float | timedelta
 """A time such as `"1m30s"` or `"2x"` (two election timeouts), a number of seconds, or a `timedelta`."""
 
-Servers: TypeAlias = str | Sequence["Servers"] | AbstractSet[str] | Mapping[str, "Servers"]
+type Servers = str | Sequence[Servers] | AbstractSet[str] | Mapping[str, Servers]
 """A selector, such as `"n1"`, `"leader"`, `["n1", "n2"]`, or `{"zone": "eu"}`."""
 
-Selected: TypeAlias = Any
+type Selected = Any
 """The name of the server that a step acted on, or a tuple of names if it selected a group."""
 
 

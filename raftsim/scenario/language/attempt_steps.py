@@ -1,7 +1,5 @@
 """Read and write the `attempt` step, and read `verify`, which checks what the attempts did."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final

@@ -1,10 +1,8 @@
 """Derive steps from the classes in the fault catalog."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from raftsim.faults.catalog import STEP_FAULTS
 from raftsim.faults.fault import AnyFault, ServerFault
@@ -17,8 +15,6 @@ from raftsim.scenario.language.step_table import StepMethods, for_servers, step
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.selectors import ALL
 from raftsim.scenario.steps.inject_and_repair import InjectFault
-
-_Method = TypeVar("_Method", bound=Callable[..., Selected])
 
 
 def add_catalog_steps(steps: type[StepMethods]) -> None:
@@ -55,7 +51,7 @@ def _mapping_step(kind: type[ServerFault[Any]]) -> Callable[..., Selected]:
     return step(read, schema)(_named_after(kind, method))
 
 
-def _named_after(kind: type[AnyFault], method: _Method) -> _Method:
+def _named_after[Method: Callable[..., Selected]](kind: type[AnyFault], method: Method) -> Method:
     method.__name__ = method.__qualname__ = kind.name
     method.__doc__ = kind.summary()
     return method

@@ -1,7 +1,5 @@
 """The keys of the conditions that Python programs pass to steps. The parser checks their values in more detail."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, TypedDict
 

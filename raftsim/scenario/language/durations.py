@@ -1,7 +1,5 @@
 """Parse a scenario's durations, which use the same syntax as flags and configuration files."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The parser and the schema for each type of fault parameter."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from math import inf

@@ -1,7 +1,5 @@
 """The top-level scenario keys that Python programs pass to a cluster. The parser checks their values in more detail."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, TypedDict
 

@@ -12,8 +12,6 @@ A step consists of a verb, a value, and optional keys, all written without YAML 
 - A line that starts with a verb starts a new step. Any other line continues the previous step.
 """
 
-from __future__ import annotations
-
 import shlex
 from typing import Any, Final
 

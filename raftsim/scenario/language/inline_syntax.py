@@ -1,7 +1,5 @@
 """Convert a step that's written without YAML punctuation, such as `crash leader as old`, to a mapping."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Load a scenario from a file or a string, and report all of its errors."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 

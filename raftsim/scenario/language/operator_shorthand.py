@@ -1,7 +1,5 @@
 """Expand operator shorthand, such as `upgrade n2`, into scenario steps."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ Traces, reports, and worker processes all receive the modified text, so they see
 numbers, a value that replaces several lines is padded with blank lines.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Any

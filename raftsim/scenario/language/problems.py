@@ -1,7 +1,5 @@
 """Errors in scenario files, with line and column numbers."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Final

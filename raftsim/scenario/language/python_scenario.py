@@ -4,8 +4,6 @@ The file defines a function `scenario(c)` that receives a `Cluster`. An optional
 would precede the steps in a YAML file. The module docstring is the scenario's description.
 """
 
-from __future__ import annotations
-
 import traceback
 from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction
 from pathlib import Path

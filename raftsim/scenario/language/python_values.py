@@ -1,7 +1,5 @@
 """Convert Python values to YAML nodes, so that Python and YAML scenarios share the same parsers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import timedelta
 from math import isclose

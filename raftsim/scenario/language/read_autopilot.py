@@ -1,7 +1,5 @@
 """Parse `cluster.autopilot`, the autopilot configuration of a modeled product."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from typing import Any, Final
 

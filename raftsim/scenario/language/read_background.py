@@ -1,7 +1,5 @@
 """Parse the `background` section, which injects faults at random times."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

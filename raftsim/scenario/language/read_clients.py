@@ -1,7 +1,5 @@
 """Parse the `clients` section and conditions on client results."""
 
-from __future__ import annotations
-
 import re
 from math import inf
 from typing import Final

@@ -1,7 +1,5 @@
 """Parse the `clock` section, which makes clocks drift from the start of a run."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Parse the `cluster` section: servers, zones, timeouts, and the product being modeled."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace

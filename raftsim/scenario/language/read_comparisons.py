@@ -1,7 +1,5 @@
 """Parse integers and comparisons, such as `>= 20` or `>= leader.committed - 10`."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

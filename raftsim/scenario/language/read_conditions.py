@@ -1,7 +1,5 @@
 """Parse conditions from YAML."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE

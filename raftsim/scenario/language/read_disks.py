@@ -1,7 +1,5 @@
 """Parse the `disks` section, which sets the disk model for all servers."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.scenario.language import schema as schemas

@@ -3,8 +3,6 @@
 `FaultSteps` has a method for each step. Those that only take servers and parameters are derived from the catalog.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final, Literal
 

@@ -1,7 +1,5 @@
 """Parse final checks such as `linearizable`, which are only allowed in `check` and `expect`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

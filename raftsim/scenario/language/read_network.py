@@ -1,7 +1,5 @@
 """Parse the `network` section, which sets the default link model and the models for links between zones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from difflib import get_close_matches

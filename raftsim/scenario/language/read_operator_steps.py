@@ -1,7 +1,5 @@
 """Parse operator steps from YAML."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, Final

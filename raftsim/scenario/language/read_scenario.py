@@ -1,7 +1,5 @@
 """Parse a complete scenario from a YAML document by passing each section to its parser."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection
 from pathlib import Path

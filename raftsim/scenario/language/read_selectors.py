@@ -1,7 +1,5 @@
 """Parse selectors such as `leader`, `follower:2`, and `{zone: eu}` from YAML."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection
 

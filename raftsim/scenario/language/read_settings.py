@@ -3,8 +3,6 @@
 Duration keys omit the `_s` suffix, because their values include a unit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import fields, replace
 from typing import Any, Final

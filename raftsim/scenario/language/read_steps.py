@@ -1,7 +1,5 @@
 """Parse the `steps` section. `VERBS` lists every step in the language."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cache
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Find the features of a scenario that only work on a simulated cluster."""
 
-from __future__ import annotations
-
 from raftsim.faults.fault import Needs
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.selectors import ALL

@@ -4,8 +4,6 @@ This happens on the YAML nodes, so errors still point at the user's text and oth
 Inline steps are converted to YAML first, so a word means the same in `-do` as in a file.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from itertools import zip_longest

@@ -4,8 +4,6 @@ A wrong suggestion is worse than none, so similarity isn't enough. The word must
 or a typo with a single explanation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import Final

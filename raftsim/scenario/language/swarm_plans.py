@@ -1,7 +1,5 @@
 """Tell a swarm plan from a scenario, without loading the swarm."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Final

@@ -1,7 +1,5 @@
 """Other words for the verbs of the scenario language."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

@@ -3,8 +3,6 @@
 A file is validated against every extreme value, one variable at a time, so that no seed can make it invalid.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from copy import copy

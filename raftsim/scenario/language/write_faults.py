@@ -1,7 +1,5 @@
 """Express faults and repairs as scenario steps."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from itertools import combinations, permutations
 from math import isinf

@@ -1,7 +1,5 @@
 """Expresses a swarm run's setup as the sections of a scenario."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import Any
 

@@ -5,14 +5,12 @@ Its `get` and `require` methods catch a field's error, record it, and return a d
 the end of the file.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from decimal import Decimal
 from math import isfinite
-from typing import Any, TypeVar
+from typing import Any
 
 from raftsim.agent.formats.yaml import yaml_scalar
 from raftsim.base.input.error_list import is_full
@@ -20,9 +18,6 @@ from raftsim.base.quoting import MAX_MESSAGE_CHARS, one_line, quoted
 from raftsim.scenario.language.durations import ELECTION_TIMEOUTS, parse_seconds
 from raftsim.scenario.language.problems import FieldError, Problem, did_you_mean
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
-
-T = TypeVar("T")
-D = TypeVar("D")
 
 PYTHON_TAG = "python:"  # prefixes the tag of a number that comes from Python instead of a file
 MAX_DURATION_S = 3600.0
@@ -263,7 +258,7 @@ class Block:
     def __contains__(self, name: str) -> bool:
         return name in self.entries
 
-    def get(self, name: str, read: Callable[[Field], T], default: D) -> T | D:
+    def get[T, D](self, name: str, read: Callable[[Field], T], default: D) -> T | D:
         entry = self.entries.get(name)
         if entry is None:
             return default
@@ -273,7 +268,7 @@ class Block:
             self.field.problems.append(error.problem)
             return default
 
-    def require(self, name: str, read: Callable[[Field], T], default: D) -> T | D:
+    def require[T, D](self, name: str, read: Callable[[Field], T], default: D) -> T | D:
         """Like `get`, but also report a problem if the key is missing."""
         if name not in self.entries:
             self.field.note(f"missing required key {quoted(name)}")

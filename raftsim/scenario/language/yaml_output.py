@@ -3,8 +3,6 @@
 Functions that modify a document return a new copy and leave the original unchanged.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

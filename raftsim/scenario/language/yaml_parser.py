@@ -1,7 +1,5 @@
 """Parse YAML text into nodes that retain their line and column numbers."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

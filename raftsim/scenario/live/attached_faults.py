@@ -1,7 +1,5 @@
 """Inject faults into a running cluster whose faults other processes also change."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from dataclasses import fields

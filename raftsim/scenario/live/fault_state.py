@@ -3,8 +3,6 @@
 The faults are also stored in a file that each server reads on startup. A paused server receives them when it resumes.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Collection, Mapping

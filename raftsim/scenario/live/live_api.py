@@ -1,7 +1,5 @@
 """Send HTTP requests to live servers: status queries and operator API calls."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from functools import partial

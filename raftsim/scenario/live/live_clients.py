@@ -1,12 +1,10 @@
 """Run the simulator's clients against live servers, in an asyncio loop on a dedicated thread."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from threading import Thread
-from typing import Final, TypeVar
+from typing import Final
 
 from raftsim.check import Operation
 from raftsim.local_cluster.cluster import LocalCluster
@@ -21,7 +19,6 @@ from raftsim.sim.sample_requests import Samples
 from raftsim.trace.timeline.write_stalls import TimedRequest
 
 _MAX_CONCURRENT: Final = 256  # maximum concurrent requests to a product, one per thread (the rest are queued)
-T = TypeVar("T")
 
 
 class LiveClients:
@@ -48,7 +45,7 @@ class LiveClients:
         clients = self.call(lambda: Clients(self, group.load(), seed, name=name, choose=choose, samples=samples))
         return LiveClientRun(clients, self)
 
-    def call(self, function: Callable[[], T]) -> T:
+    def call[T](self, function: Callable[[], T]) -> T:
         """Call `function` on the event loop and return its result."""
 
         async def wrapper() -> T:

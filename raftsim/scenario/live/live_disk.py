@@ -1,7 +1,5 @@
 """The fault primitives of a live server's disk."""
 
-from __future__ import annotations
-
 import time
 
 from raftsim.faults.fault import EffectCount

@@ -1,7 +1,5 @@
 """Inject a scenario's faults into live server processes, and count their effects."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Hold back messages on live servers. Each message is queued in the server that received it."""
 
-from __future__ import annotations
-
 from itertools import groupby
 
 from raftsim.scenario.live.fault_state import LiveFaultState

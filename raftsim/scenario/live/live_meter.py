@@ -1,7 +1,5 @@
 """Collect the evidence of live leaders. raftsim's servers record it themselves, but a product's must be polled."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Run scenarios on live server processes, using free ports on 127.0.0.1 and a temporary directory."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Adapt a scenario to a product's real servers, and list the parts of the scenario that can't run on them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Final

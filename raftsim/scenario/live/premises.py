@@ -3,8 +3,6 @@
 A premise is a setting that the file specifies, unless it's listed in `optional`, or an entry in `needs`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import isclose
 from typing import Any

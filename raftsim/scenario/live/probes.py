@@ -1,7 +1,5 @@
 """Detect stale reads on a product's servers, with clients that keep writing and reading one key."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Final

@@ -1,7 +1,5 @@
 """Send single requests to specific servers over the client protocol, on a real or simulated event loop."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Final

@@ -1,19 +1,15 @@
 """The typed outcome of a call to a replicated class."""
 
-from __future__ import annotations
-
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from raftsim.replicated.calls import Call
 from raftsim.scenario.model.explicit_outcome import ExplicitOutcome
 from raftsim.server.requests import BAD_RESULT, OK, REFUSED, Command, Outcome, Query
 
-R = TypeVar("R")
-
 REJECTED: Final = "rejected"
 
 
-class CallOutcome(ExplicitOutcome, Generic[R]):
+class CallOutcome[R](ExplicitOutcome):
     """The outcome of a call. Its `kind` is "ok", "refused", or "unknown". A declared exception makes it "refused"."""
 
     @property

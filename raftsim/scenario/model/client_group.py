@@ -1,7 +1,5 @@
 """Client groups as defined in a scenario, and how their clients choose a server."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from random import Random

@@ -1,7 +1,5 @@
 """Results for a client group: operations, latencies, and the longest outage observed."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable

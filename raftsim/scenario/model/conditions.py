@@ -4,8 +4,6 @@ Each key in a condition is a clause, and all clauses must hold. A clause tests s
 number of elections. A numeric clause without `node` applies to the leader.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable
 from dataclasses import dataclass

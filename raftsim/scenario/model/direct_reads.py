@@ -1,7 +1,5 @@
 """Recognize the requests that read a variable in the default namespace and must be linearizable."""
 
-from __future__ import annotations
-
 from urllib.parse import parse_qs, unquote
 
 from raftsim.scenario.model.direct_writes import VARIABLES

@@ -1,7 +1,5 @@
 """Recognize the variable writes that a scenario sends without a `put` step, so that `acked: present` covers them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Check that faults take effect. A run proves nothing if one of its faults doesn't."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Warn when a program uses a failed request's outcome as a boolean, because every outcome is true."""
 
-from __future__ import annotations
-
 import os
 import sys
 import warnings

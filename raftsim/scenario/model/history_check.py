@@ -1,7 +1,5 @@
 """Check the requests of a run without sending any more, reporting only what no correct cluster could have done."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from math import inf

@@ -1,7 +1,5 @@
 """Split a client history at snapshot restores and other steps, so that each period can be checked separately."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator

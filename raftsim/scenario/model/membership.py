@@ -1,7 +1,5 @@
 """The Raft configuration and the results of changing it, as Python programs see them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, Self

@@ -1,10 +1,8 @@
 """Record what a run does to its cluster, and combine that with the leaders' own evidence into the run's figures."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from urllib.parse import parse_qsl
 
 from raftsim.faults.fault import AnyFault
@@ -16,7 +14,6 @@ from raftsim.trace.timeline.leader_watch import Window
 from raftsim.trace.timeline.measurement import Intervention, Leadership, measure
 from raftsim.trace.timeline.write_stalls import TimedRequest
 
-T = TypeVar("T")
 Done = Callable[[Outcome], None]
 
 # The operator's requests that can move the leadership, by path.
@@ -45,7 +42,7 @@ class Meter:
         requests = [*(timing for _, timing in self._writes), *client_requests]
         return measure(self._leadership(end_s), self._interventions, requests, end_s)
 
-    def timed(self, request: Command | Query, send: Callable[[Done], T]) -> T:
+    def timed[T](self, request: Command | Query, send: Callable[[Done], T]) -> T:
         """Time a request, and return the ticket from `send`, which receives a callback for the outcome."""
         timing = TimedRequest("write", self._now())
         ticket = send(_Finish(timing, self._now))

@@ -1,7 +1,5 @@
 """Operator API requests and responses, including membership changes."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Record the reads and writes that steps send, so that they can be checked as one history."""
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Callable, Iterator

@@ -3,8 +3,6 @@
 Conditions read them after every event, so a read must not examine the earlier responses again.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from itertools import pairwise
 from math import inf

@@ -1,7 +1,5 @@
 """The data model for a scenario: its cluster, its steps, and the conditions that must hold."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final

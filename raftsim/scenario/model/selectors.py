@@ -3,8 +3,6 @@
 A selector is resolved when its step runs, because leadership can change during a scenario.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

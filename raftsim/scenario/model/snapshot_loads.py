@@ -1,7 +1,5 @@
 """Collects the snapshots that simulated servers load, so that a run's output can show them."""
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Final, NamedTuple
 

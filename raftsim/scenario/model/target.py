@@ -1,7 +1,5 @@
 """The `Target` interface to the cluster that a scenario runs on: `SimTarget`, `AgentTarget`, or `LiveTarget`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence, Sized
 from typing import Any, Protocol, runtime_checkable
 

@@ -1,7 +1,5 @@
 """The variable reads and writes that scenarios send, and their translation into state machine requests."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Decide which zone a name refers to, wherever the name appears."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from typing import Final

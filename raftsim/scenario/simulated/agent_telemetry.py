@@ -1,7 +1,5 @@
 """The logs, metrics, and trace records that a simulated server provides to the operator API."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 

@@ -3,8 +3,6 @@
 tests/conformance/test_implementations.py compares its responses with a real agent's.
 """
 
-from __future__ import annotations
-
 import asyncio
 import uuid
 from collections.abc import AsyncGenerator, Callable, Collection, Mapping

@@ -1,7 +1,5 @@
 """Hold messages, count link effects, and change the servers' setup in a simulated cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 Computing a full status takes as long as simulating five events, and conditions read only a few of its keys.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, ItemsView, Iterator, Mapping
 from operator import attrgetter, call
 from typing import Any, Final, cast

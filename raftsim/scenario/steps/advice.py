@@ -3,8 +3,6 @@
 Advice never suggests weakening a check. If the state doesn't explain the failure, the advice is "".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Sequence
 

@@ -1,7 +1,5 @@
 """The `attempt` step, which sends one request and accepts any outcome."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any, Final, Literal

@@ -1,7 +1,5 @@
 """Inject random background faults and clock drift until `clear_faults`. Each random fault ends automatically."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

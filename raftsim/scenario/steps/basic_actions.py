@@ -1,7 +1,5 @@
 """Basic steps: wait, check, write, read, and restart servers. Each step's `execute` method runs it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

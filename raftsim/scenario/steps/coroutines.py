@@ -3,13 +3,8 @@
 A waiting step is suspended if the target has other work to do, such as handling user requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Coroutine, Generator
 from types import coroutine
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 @coroutine
@@ -18,7 +13,7 @@ def suspend(on_suspend: Callable[[], None]) -> Generator[Callable[[], None]]:
     yield on_suspend
 
 
-def run_until_complete(steps: Coroutine[Callable[[], None], None, T]) -> T:
+def run_until_complete[T](steps: Coroutine[Callable[[], None], None, T]) -> T:
     """Run the steps to completion and return their result."""
     while True:
         try:

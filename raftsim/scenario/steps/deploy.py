@@ -1,7 +1,5 @@
 """The `deploy` step, which chooses between two versions of a replicated class."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.scenario.model.selectors import Selector

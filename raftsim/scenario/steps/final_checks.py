@@ -1,7 +1,5 @@
 """The final checks available to `check` and `expect`. They send requests or verify client histories."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from math import inf
 from typing import Final

@@ -1,7 +1,5 @@
 """Put a new cluster into the state that `cluster` describes: its non-voters, its leader, and its down servers."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.faults.kinds.processes import Crash

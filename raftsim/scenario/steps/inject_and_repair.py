@@ -1,7 +1,5 @@
 """The steps that inject a fault from the catalog into selected servers, and the steps that clear faults."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Describe where a run differs from the real cluster that its scenario models."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from raftsim.scenario.model.scenario_model import ScenarioCluster

@@ -1,7 +1,5 @@
 """Operator steps, which send requests to a server's operator API."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass, replace

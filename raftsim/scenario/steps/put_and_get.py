@@ -7,8 +7,6 @@ because such a write may still take effect later. Several steps can write to the
 `get` sends its reads at fixed times, without waiting for earlier ones.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The check of the recorded requests that ends every run. It sends nothing, so it doesn't change the run."""
 
-from __future__ import annotations
-
 from raftsim.check import UNKNOWN, VIOLATED
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY
 from raftsim.scenario.model.history_check import check_periods, checkable_history, has_unexplained_value, outdated_read

@@ -1,7 +1,5 @@
 """Expand `${name}` references in `operator` steps, and compare responses with the expected ones."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

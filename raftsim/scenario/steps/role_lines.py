@@ -1,7 +1,5 @@
 """Filter the role changes in a run's output, because failed elections can repeat for minutes."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from raftsim.raft.roles import FOLLOWER, LEADER

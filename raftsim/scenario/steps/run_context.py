@@ -1,7 +1,5 @@
 """The run context, which steps use to observe the cluster, wait, select servers, and report results."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

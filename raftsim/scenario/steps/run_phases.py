@@ -1,7 +1,5 @@
 """The phases of a run: set up the cluster, run each step, and check the final conditions."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.faults.fault import Effect

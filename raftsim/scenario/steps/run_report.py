@@ -1,7 +1,5 @@
 """A run's report, with its verdict and statistics."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import asdict, dataclass, field
 from typing import Any, Final, TypedDict

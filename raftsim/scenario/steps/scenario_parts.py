@@ -1,7 +1,5 @@
 """List a scenario's steps and conditions, including those inside `repeat`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from raftsim.faults.fault import AnyFault

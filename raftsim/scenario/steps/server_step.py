@@ -1,7 +1,5 @@
 """The base class for steps that act on each selected server, such as `stop` and `resume`."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from typing import ClassVar

@@ -1,7 +1,5 @@
 """Write a suggested step in the language that the scenario itself is written in."""
 
-from __future__ import annotations
-
 import json
 from enum import Enum, auto
 

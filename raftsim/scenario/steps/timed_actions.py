@@ -1,7 +1,5 @@
 """Schedule callbacks that a run invokes at given times, concurrently with its steps."""
 
-from __future__ import annotations
-
 from bisect import insort
 from collections.abc import Callable
 from math import inf

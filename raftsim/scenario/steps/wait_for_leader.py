@@ -1,7 +1,5 @@
 """Let an operator step wait for the leader that its request goes to."""
 
-from __future__ import annotations
-
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import LEADER, Selector
 from raftsim.scenario.steps.run_context import Ended, RunContext

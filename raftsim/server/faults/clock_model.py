@@ -1,7 +1,5 @@
 """Clock faults, which determine what a drifting or jumping clock reads at a given true time."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import inf
 

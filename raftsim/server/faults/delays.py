@@ -1,7 +1,5 @@
 """Distributions of message delay on a link. Each `draw` returns the time from send to delivery, in seconds."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import exp, log
 from random import Random

@@ -1,7 +1,5 @@
 """Conversion of fault models to and from JSON. Input is validated because it can come from any client."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import fields
 from math import inf

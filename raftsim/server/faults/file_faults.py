@@ -1,7 +1,5 @@
 """Disk faults, which are injected as errors in file operations."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections import Counter

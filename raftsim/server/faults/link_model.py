@@ -1,7 +1,5 @@
 """A link model that computes arrival times from delay, loss, duplication, ordering, and bandwidth."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from math import inf

@@ -1,7 +1,5 @@
 """Filters that select the messages a fault affects, by kind, sender, receiver, term, and index."""
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Collection
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Keeps a restore from locking the operator out, or from letting the next client bootstrap the ACL system."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import chain

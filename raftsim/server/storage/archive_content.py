@@ -1,7 +1,5 @@
 """Reads the state in an archive, to validate it or to list it as counts and sizes or as plain data."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict, dataclass
 from itertools import chain

@@ -1,7 +1,5 @@
 """The `meta.json` file in a snapshot archive, which describes the state."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Removal of secrets from an archive's state, so that the archive can be shared."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from itertools import chain

@@ -7,8 +7,6 @@ removes such files when it opens the log (`log_recovery.settle`). A forced recov
 The checksum also covers the end of the log, so a marker that's copied next to a longer or shorter log is ignored.
 """
 
-from __future__ import annotations
-
 from struct import Struct
 from typing import Final
 

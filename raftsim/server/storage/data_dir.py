@@ -10,8 +10,6 @@ its record of votes and must not continue (B44). A server that lost its entire d
 which tells the other servers that it isn't the server they made a voter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path

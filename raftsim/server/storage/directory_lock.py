@@ -1,7 +1,5 @@
 """An advisory lock that reserves a data directory for one process, and is released when that process exits."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

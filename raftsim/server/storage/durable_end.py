@@ -10,8 +10,6 @@ Releases that predate this file delete it when they open the log, because its na
 As a result, the marker is never older than entries that such a release has appended or replaced.
 """
 
-from __future__ import annotations
-
 from struct import Struct
 from typing import Final, NamedTuple
 

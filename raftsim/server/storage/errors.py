@@ -1,7 +1,5 @@
 """Storage errors. Each message is a single line for the operator, and includes the filename."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 `files.py` has the operations within one directory. `sim/simulated_file_system.py` implements this port in memory.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

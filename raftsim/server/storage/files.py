@@ -5,8 +5,6 @@ Every method can raise OSError. A `Directory` guarantees only that file contents
 filenames are durable after `Directory.sync`.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

@@ -11,8 +11,6 @@ file that was copied over another nor a client value that looks like a frame is 
 number is the sequence number for a segment, and the log index for a snapshot.
 """
 
-from __future__ import annotations
-
 from struct import Struct
 from typing import Final
 from zlib import crc32

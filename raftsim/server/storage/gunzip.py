@@ -1,7 +1,5 @@
 """Streaming gzip decompression that uses bounded memory, even for a malicious file."""
 
-from __future__ import annotations
-
 import zlib
 from typing import BinaryIO, Final
 

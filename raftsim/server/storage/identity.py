@@ -1,7 +1,5 @@
 """The identity.json file, which records the server, cluster, and history that the data belongs to (B44)."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, dataclass
 from typing import Any, Final

@@ -4,8 +4,6 @@ A running server may concurrently write a frame or remove a segment or snapshot.
 is reported only if it persists over several attempts.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The names in a server's Raft directory, for code that finds or deletes its files without reading them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

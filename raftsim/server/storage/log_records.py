@@ -8,8 +8,6 @@ A base term means that the log restarts. In that case, a snapshot covers everyth
 snapshot's last entry has that term, and earlier entries in the file are no longer part of the log (B47).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Final

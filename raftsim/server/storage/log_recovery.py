@@ -29,8 +29,6 @@ Snapshots are handled by the following rules, which rely only on the data on dis
    it would break that promise.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 from raftsim.raft.log import Restored

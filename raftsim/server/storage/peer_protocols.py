@@ -4,8 +4,6 @@ Its name has the suffix of a temporary file, so an earlier release removes it, a
 missing, unreadable, or corrupt file only makes the protocols unknown.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import closing, suppress

@@ -29,8 +29,6 @@ leaves either the old state or a partial swap that the next startup completes:
 If wal/ or snapshots/ is a mount point or a symbolic link, it stays in place, and its files are copied instead.
 """
 
-from __future__ import annotations
-
 import errno
 import secrets
 from collections.abc import Iterator, Mapping

@@ -8,8 +8,6 @@ its predecessor, and to be used with a snapshot after the predecessor has been r
 only once it's complete, so a crash never leaves a segment without a header.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Final

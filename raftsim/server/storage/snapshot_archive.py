@@ -16,8 +16,6 @@ In archives from release 0.2.0 and earlier, `state.bin` contains only the state.
 Source: https://developer.hashicorp.com/nomad/api-docs/operator/snapshot, and archives written by Nomad.
 """
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Callable, Generator, Iterator
 from hashlib import sha256

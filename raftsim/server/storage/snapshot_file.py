@@ -9,8 +9,6 @@ Every block except the last has the same size, so the position of any part of th
 at the very end of the file, so truncation is detected immediately.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import lru_cache

@@ -5,8 +5,6 @@ such a name. One thread saves local snapshots, while another appends to the log 
 A lock guards the data that they share.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
 from threading import Lock

@@ -1,7 +1,5 @@
 """Follows each request from its arrival at a server to its outcome, and checks every promise about it."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from raftsim.check.violation import Violation

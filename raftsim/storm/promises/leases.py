@@ -4,8 +4,6 @@ A successful acquisition or renewal promises twice the TTL, counted from the req
 measured on the clock of the leader that makes it, so the check is exact with any clock fault.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from math import inf
 from typing import Final

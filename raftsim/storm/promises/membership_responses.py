@@ -1,7 +1,5 @@
 """A response about the membership describes a configuration that was committed while the request was pending."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from raftsim.raft.config import Config

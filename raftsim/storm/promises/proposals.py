@@ -1,7 +1,5 @@
 """A request appends at most one entry, and a refused request appends none."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Which state a linearizable, stale, or blocking read may return."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.server.requests import OK, Outcome, Query, ReadIndex, ReadMembership, ReadState, RenewLock

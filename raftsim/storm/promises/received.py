@@ -1,7 +1,5 @@
 """A request that a server is handling, and the base class of the promises about it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final

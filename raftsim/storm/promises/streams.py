@@ -1,7 +1,5 @@
 """An event stream delivers every change in order, or else it closes."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.machine.variables import TOPIC

@@ -3,8 +3,6 @@
 Such a request only ends with an error, which a client history allows, so no other check would notice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf

@@ -1,7 +1,5 @@
 """A write's result and its effect follow from the variable's previous state, and a session applies it only once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """When a server must campaign, and when it wins (paper Figure 2; dissertation 3.10, 4.2.2, and 9.6)."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.raft.messages import Message, TimeoutNow, Vote, VoteReply

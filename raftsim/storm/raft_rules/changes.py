@@ -1,7 +1,5 @@
 """When a leader may change the membership, and how it must finish or undo a change (dissertation chapter 4)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The real protocol, with Raft's rules checked after each of its inputs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from random import Random

@@ -1,7 +1,5 @@
 """How a server must handle a leader's Appends and snapshots (paper Figures 2 and 13)."""
 
-from __future__ import annotations
-
 from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, Install, InstallReply
 from raftsim.raft.roles import FOLLOWER

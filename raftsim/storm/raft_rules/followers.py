@@ -1,7 +1,5 @@
 """What a leader may believe about its followers, given their replies in its term (paper Figure 2)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import inf
 from typing import Final

@@ -1,7 +1,5 @@
 """What the initial servers must know about each other before the first election (raft/disk_incarnation.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from raftsim.raft.config import Config

@@ -1,7 +1,5 @@
 """What a leader must do from its election until it steps down (paper Figure 2; dissertation 4.2.2 and 6.2)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from raftsim.raft.config import Change, Config

@@ -1,7 +1,5 @@
 """Majorities, counted without the protocol's code. A joint configuration needs one in each half."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from raftsim.raft.config import Config

@@ -1,7 +1,5 @@
 """When a leader may confirm a read, and when it must (dissertation 6.4 and 6.4.1)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raftsim.raft.config import Config

@@ -5,8 +5,6 @@ is. In each turn, a server writes and sends the results of its latest inputs. An
 identifies a disk.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

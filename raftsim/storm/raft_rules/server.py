@@ -1,7 +1,5 @@
 """A server's state before its current input, and the requirements that several rules share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from math import inf
 

@@ -1,7 +1,5 @@
 """What a server must recover, write, apply, and keep (paper Figure 2 and section 7; dissertation 4.1 and chapter 5)."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
 from math import inf

@@ -1,7 +1,5 @@
 """How a leader must hand over its leadership (dissertation 3.10 and 4.2.2)."""
 
-from __future__ import annotations
-
 from raftsim.raft.messages import TimeoutNow
 from raftsim.storm.raft_rules import rule
 from raftsim.storm.raft_rules.changes import Changes

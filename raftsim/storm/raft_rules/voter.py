@@ -1,7 +1,5 @@
 """When a server must grant or deny a vote (paper Figure 2; dissertation 4.2.3, 6.4.1, and 9.6)."""
 
-from __future__ import annotations
-
 from raftsim.raft.messages import Vote, VoteReply
 from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.storm.raft_rules import rule

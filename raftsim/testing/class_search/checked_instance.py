@@ -1,7 +1,5 @@
 """Runs a sequence of calls on one instance of a replicated class, with every check of a simulation on every call."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Records which branches of the user's code a call takes, and finds the constants in that code."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 from collections.abc import Callable, Iterator

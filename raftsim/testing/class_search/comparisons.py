@@ -4,8 +4,6 @@ A method may require `amount == price * quantity` or `now >= expiry + GRACE`, an
 runs on a copy of the state, with a subclass of the argument's type that records what it's compared with.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Puts each extreme value, in turn, into calls that have succeeded. Random calls would only try a few of them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from itertools import chain, zip_longest

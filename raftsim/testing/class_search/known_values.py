@@ -3,8 +3,6 @@
 A call such as `complete(job_id, worker, token)` only succeeds if its arguments come from the same job.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Formats calls as Python code."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from dataclasses import fields, is_dataclass
 from enum import Enum, Flag

@@ -4,8 +4,6 @@ For example, a recipe for `pay` may be "the key of an open invoice, and that inv
 recipes that reach each path through a method, and mutates them.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable, Sequence

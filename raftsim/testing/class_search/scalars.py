@@ -1,7 +1,5 @@
 """Takes typed values apart into named scalars, and puts them back together."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator
 from copy import copy

@@ -1,7 +1,5 @@
 """Searches for a sequence of calls that fails a check, and collects the sequences that get furthest."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Hashable
 from dataclasses import dataclass, field

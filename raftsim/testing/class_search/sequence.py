@@ -1,7 +1,5 @@
 """A sequence of calls in progress, with what the search knows about it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from contextlib import suppress
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Minimizes a sequence of calls that fails."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Arguments that only depend on a method's type hints."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Checks a custom state machine in `simulate`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

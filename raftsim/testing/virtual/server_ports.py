@@ -1,7 +1,5 @@
 """Serves the HTTP and RPC ports of simulated servers, using the same code as live servers."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 from typing import Final

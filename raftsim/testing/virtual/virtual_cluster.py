@@ -1,7 +1,5 @@
 """The simulated cluster that tests use, with methods to get addresses, inject faults, and wait."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Callable, Mapping
@@ -19,7 +17,7 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.membership import selectable, with_membership
 from raftsim.raft.quorum import vote_result
 from raftsim.raft.roles import FOLLOWER
-from raftsim.replicated.calls import Call, P, R, RemoteMethod
+from raftsim.replicated.calls import Call, RemoteMethod
 from raftsim.scenario.language.argument_types import Duration
 from raftsim.scenario.model.call_outcome import CallOutcome
 from raftsim.scenario.model.membership import Configuration, PeerChange
@@ -154,11 +152,11 @@ class VirtualCluster(FaultMethods):
         """Return the outages since the test started, and the longest stall of the fixture's own writes."""
         return self._target.meter.figures()
 
-    async def call(self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs) -> CallOutcome[R]:
+    async def call[**P, R](self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs) -> CallOutcome[R]:
         """Call a command or query of a `Replicated` class, as in `call(Bank.balance, "alice")`."""
         return await self.send(Call(method, *args, **kwargs))
 
-    async def send(self, call: Call[R], within: Duration = LEADER_S) -> CallOutcome[R]:
+    async def send[R](self, call: Call[R], within: Duration = LEADER_S) -> CallOutcome[R]:
         """Like `call`, but with a timeout."""
         return await self._controller.send(call, self._seconds(within))
 

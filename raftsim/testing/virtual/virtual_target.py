@@ -1,7 +1,5 @@
 """Lets scenario steps run on the simulated servers while the program under test continues."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Final

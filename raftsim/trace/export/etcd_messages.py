@@ -1,7 +1,5 @@
 """Convert raftsim's messages to the format of etcd's TLA+ specification."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

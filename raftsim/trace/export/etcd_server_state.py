@@ -1,7 +1,5 @@
 """A server's state as etcd's TLA+ specification models it, computed from trace events."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

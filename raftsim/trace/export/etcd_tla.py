@@ -12,8 +12,6 @@ raftsim.tla needs three extensions to etcd's format: `seq` (the event's number i
 state), and a `Duplicate` event for a message that is delivered twice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import groupby
 from typing import Any, Final

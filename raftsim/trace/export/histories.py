@@ -4,8 +4,6 @@ As in Jepsen, a process runs one operation at a time. A process is retired after
 operation may still take effect. The next operation is assigned to a new process.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from heapq import heappop, heappush

@@ -5,8 +5,6 @@ with plain values, for Knossos. `transactions` wraps each operation in its own t
 variable's value is a map of its items, or nil.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator
 from difflib import get_close_matches

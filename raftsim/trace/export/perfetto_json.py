@@ -5,8 +5,6 @@ can open. Each server is a process with one track for roles and another for mess
 delivery. Disk writes and requests are spans, and all other events are instants with a description.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 

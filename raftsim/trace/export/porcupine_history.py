@@ -5,8 +5,6 @@ the variable's items, or null. Refused operations are omitted because they had n
 outcome returns after all the others, and its output must match any value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from raftsim.trace.client_history import Decode

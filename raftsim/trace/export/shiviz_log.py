@@ -4,8 +4,6 @@ Each event takes two lines: `host {vector clock}`, then a description. ShiViz ex
 parser's regular expression, followed by a line for the delimiter between executions.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final

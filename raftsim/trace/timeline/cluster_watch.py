@@ -1,7 +1,5 @@
 """Pass servers' events to a `LeaderWatch` for each leader, and collect the periods in which they could commit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Final
 

@@ -3,8 +3,6 @@
 Times are in seconds since the start of the run. A figure that wasn't measured is None.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

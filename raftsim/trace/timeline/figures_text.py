@@ -1,7 +1,5 @@
 """Describe a run's figures in words."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -5,8 +5,6 @@ log acknowledges a heartbeat. A period ends when the leader steps down or stops 
 the next proof. No rule depends on the kind of fault, and simulated servers, live servers, and traces share this code.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Collection
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Compute a run's figures from the periods in which its leaders could commit, its faults, and its writes."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 Times are in seconds since the start of the run. `to_s` is None for anything that lasted until the end.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 INTERNAL = {"internal": True}  # marks a field that report.json omits

@@ -1,7 +1,5 @@
 """Extract the faults from a trace, along with their durations."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

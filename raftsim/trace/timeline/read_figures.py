@@ -1,7 +1,5 @@
 """Compute a run's figures from its trace."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from raftsim.trace import events

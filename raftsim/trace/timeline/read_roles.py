@@ -1,7 +1,5 @@
 """Extract each server's role history and the elections from a trace."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field, replace
 

@@ -1,7 +1,5 @@
 """Find the longest period in which no write succeeded."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

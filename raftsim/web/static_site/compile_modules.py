@@ -6,8 +6,6 @@ The archive also caches the code that modules generate at import time, such as d
 compile that code on every startup, which takes a third of the worker's import time.
 """
 
-from __future__ import annotations
-
 import builtins
 import marshal
 import sys

@@ -1,7 +1,5 @@
 """The simulated cluster that a static site runs in a Web Worker, without threads, ports, or processes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from concurrent.futures import Future

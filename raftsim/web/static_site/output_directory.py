@@ -1,7 +1,5 @@
 """Replace the static site in a directory without overwriting files that raftsim didn't write."""
 
-from __future__ import annotations
-
 import fnmatch
 import os
 from collections.abc import Iterator

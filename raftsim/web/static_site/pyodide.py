@@ -1,7 +1,5 @@
 """Add a live cluster to a static site: Pyodide, the Web Worker's script, the compiled modules, and their licenses."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Callable, Iterator

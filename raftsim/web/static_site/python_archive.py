@@ -1,7 +1,5 @@
 """Build python.zip, which holds the modules that the Web Worker may import, compiled by the Pyodide that loads them."""
 
-from __future__ import annotations
-
 import ast
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """The web UI as static files that any web host can serve under any path."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.web.assets import POLICY

@@ -1,7 +1,5 @@
 """The fixture for a cluster on a private LAN."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path

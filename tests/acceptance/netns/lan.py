@@ -3,8 +3,6 @@
 There's no route out, and nothing changes in the namespace of the test itself.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

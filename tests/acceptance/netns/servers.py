@@ -1,7 +1,5 @@
 """Run a raftsim server on each host of a private LAN."""
 
-from __future__ import annotations
-
 import base64
 import json
 import signal

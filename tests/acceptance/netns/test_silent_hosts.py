@@ -1,7 +1,5 @@
 """A host that disappeared without closing its connections can use the cluster again when it returns."""
 
-from __future__ import annotations
-
 import socket
 import struct
 from contextlib import ExitStack, closing

@@ -1,7 +1,5 @@
 """A follower catches up over a slow link without an election, and receives the missing data about once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from itertools import count
 

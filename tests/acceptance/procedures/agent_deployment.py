@@ -1,7 +1,5 @@
 """Agents that an operator runs from configuration files, as in docs/how-to/run-agents.md."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

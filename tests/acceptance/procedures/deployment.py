@@ -1,7 +1,5 @@
 """A cluster as an operator sees it: the CLI, the HTTP API, and the data directories."""
 
-from __future__ import annotations
-
 import json
 from abc import ABC, abstractmethod
 from collections.abc import Callable

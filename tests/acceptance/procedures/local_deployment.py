@@ -1,7 +1,5 @@
 """A local cluster that an operator manages with `raftsim cluster`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

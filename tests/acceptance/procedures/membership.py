@@ -1,7 +1,5 @@
 """The procedures in docs/how-to/change-membership.md. None of them may lose a write."""
 
-from __future__ import annotations
-
 from tests.acceptance.procedures.deployment import Deployment
 from tests.acceptance.procedures.writers import Writers
 from tests.polling import wait_until

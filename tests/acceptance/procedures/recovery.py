@@ -1,7 +1,5 @@
 """The peers.json procedure in docs/how-to/recover-from-quorum-loss.md, with n1 to n3 and one added server."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Iterator, Sequence

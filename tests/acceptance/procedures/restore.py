@@ -1,7 +1,5 @@
 """Rebuild a cluster and restore its backup, as in docs/how-to/back-up-and-restore.md."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

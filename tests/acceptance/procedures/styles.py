@@ -1,7 +1,5 @@
 """The ways to bootstrap a cluster, from the "Initial servers" table in docs/reference/startup.md."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """Every procedure in the manual works with every bootstrap style, and loses only what the manual says it loses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Python clients with sessions that write in the background, and a record of the writes that must survive."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections import Counter

@@ -1,7 +1,5 @@
 """The advice of `why`, `explain` and the runbook, followed on real servers, and the requests that reach these."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ Run `python -m tests.acceptance.products.downtime PRODUCT [FAULT...]` on an idle
 has only loopback. Each real run starts a new cluster.
 """
 
-from __future__ import annotations
-
 import sys
 from statistics import median
 

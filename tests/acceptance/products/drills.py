@@ -1,7 +1,5 @@
 """The drills, outages and runbooks on the real products. A trainee repairs each drill with the product's commands."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Run maintenance plans on real Nomad, Consul, Vault, and etcd servers, and compare with `raftsim plan`."""
 
-from __future__ import annotations
-
 import json
 import signal
 import time

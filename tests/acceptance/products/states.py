@@ -1,7 +1,5 @@
 """Inject faults into real Nomad, Consul, and Vault servers, and check what `raftsim why` reports."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

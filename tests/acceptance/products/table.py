@@ -3,8 +3,6 @@
 `python -m tests.acceptance.products.table PATTERN [AT_ONCE]` prints the table of the comparisons whose names match.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

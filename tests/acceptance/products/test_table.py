@@ -1,7 +1,5 @@
 """Check `raftsim why` and `raftsim plan` against real servers."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.acceptance.products.table import COMPARISONS, rows_of

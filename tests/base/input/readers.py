@@ -1,7 +1,5 @@
 """Finds the registered readers, and calls them the way a command would."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The depth checks agree with the real parsers about what's a string and what's structure."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 

@@ -1,7 +1,5 @@
 """Every registered reader returns a value or raises a user error, whatever its input is."""
 
-from __future__ import annotations
-
 import gzip
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Bugs to inject into Raft, each with the bounds that suffice to find it and the invariant that it violates first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`raftsim explore` finds every mutant, or a table here explains why it can't. Each new mutant needs a row."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from functools import cache
 from typing import Any

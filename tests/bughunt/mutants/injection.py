@@ -1,7 +1,5 @@
 """Inject a mutant into the real package, for tests that run their own simulations."""
 
-from __future__ import annotations
-
 import sys
 from inspect import getattr_static
 from types import ModuleType

@@ -1,7 +1,5 @@
 """Test that every known bug has a mutant, with a description and a reproducer that fails only with the mutant."""
 
-from __future__ import annotations
-
 import builtins
 import dis
 

@@ -1,7 +1,5 @@
 """Test that a mutant injected into a copy of the package doesn't affect the real package."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping
 from contextlib import closing

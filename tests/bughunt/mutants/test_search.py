@@ -3,8 +3,6 @@
 `raftsim mutants -search` measures how quickly each mutant is found. See docs/reference/mutants.md.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.sweep.mutant_hunt import hunt

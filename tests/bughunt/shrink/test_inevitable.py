@@ -1,7 +1,5 @@
 """Finding when a failure became inevitable, using steps and bugs for which the answer is known."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """A scenario with a mutant and many unrelated steps shrinks to a short one that fails the same way."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Each check of the swarm's catch-up on a slow link detects the flow control bug that it's meant for."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """A swarm seed produces the same run everywhere, and a correct Raft implementation passes it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import fields
 

@@ -1,7 +1,5 @@
 """Executors whose workers run a Raft with a bug, for `-executor=tests.bughunt.sweep.faulty_executors:...`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import Executor, ProcessPoolExecutor
 from pkgutil import resolve_name

@@ -1,7 +1,5 @@
 """Executors that a sweep can't create."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor

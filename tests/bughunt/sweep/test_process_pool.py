@@ -1,7 +1,5 @@
 """A sweep on any executor gives the same result as running the seeds sequentially."""
 
-from __future__ import annotations
-
 import gc
 import os
 import signal

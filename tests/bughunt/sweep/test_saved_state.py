@@ -1,7 +1,5 @@
 """State files from which a sweep must not resume."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Generates histories from a correct machine, and checks them with an oracle that tries every order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from random import Random

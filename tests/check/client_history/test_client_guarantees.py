@@ -1,7 +1,5 @@
 """Tests that each client guarantee flags the histories that violate it, and accepts valid ones."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for the linearizability checker, using a brute-force oracle as well as invalid and long histories."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from random import Random

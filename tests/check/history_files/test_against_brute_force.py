@@ -1,7 +1,5 @@
 """Every format of the same random history gets the verdict that trying all orders gives."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """What each field in a history means, and which histories are rejected."""
 
-from __future__ import annotations
-
 import json
 import tracemalloc
 from typing import Any

@@ -1,7 +1,5 @@
 """Go-style option parsing, and help layout."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

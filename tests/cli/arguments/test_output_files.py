@@ -1,7 +1,5 @@
 """A command never overwrites its input, or a file that the user didn't name, and it names the files that it writes."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import os

@@ -1,7 +1,5 @@
 """Shell completion of command lines."""
 
-from __future__ import annotations
-
 import os
 import pty
 import shutil

@@ -1,7 +1,5 @@
 """Variable specifications: `var put @file`, `var init`, and the -out formats that can be read back."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """`raftsim acl` against a scripted server: messages, output streams, and exit codes."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Output, requests, and errors of `raftsim advise`. test_timeout_advice.py checks the advice itself."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """The options of `nomad agent` work with `raftsim agent -nomad`; those without effect here are warnings."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.agent.config import AgentConfig, load

@@ -1,7 +1,5 @@
 """Messages and exit codes of `raftsim config`."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`raftsim guide` shows the pages in docs/ in a terminal."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

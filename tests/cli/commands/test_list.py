@@ -1,7 +1,5 @@
 """`raftsim list` and its stored titles. `python -m tests.cli.commands.test_list` regenerates them."""
 
-from __future__ import annotations
-
 import json
 from collections import ChainMap
 from pathlib import Path

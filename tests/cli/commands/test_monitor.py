@@ -1,7 +1,5 @@
 """`raftsim monitor` against a scripted server."""
 
-from __future__ import annotations
-
 import base64
 
 import pytest

@@ -1,7 +1,5 @@
 """Nomad's commands about jobs, schedulers and metrics, against a scripted server."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`raftsim operator api` sends arbitrary requests."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 

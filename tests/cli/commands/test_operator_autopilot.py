@@ -1,7 +1,5 @@
 """`raftsim operator autopilot` against a scripted server: messages, output streams, and exit codes."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

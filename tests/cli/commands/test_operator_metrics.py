@@ -1,7 +1,5 @@
 """`raftsim operator metrics` against a scripted server."""
 
-from __future__ import annotations
-
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
 

@@ -1,7 +1,5 @@
 """`raftsim operator raft` against a scripted server: messages, output streams, and exit codes."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

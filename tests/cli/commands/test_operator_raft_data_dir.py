@@ -1,7 +1,5 @@
 """`raftsim operator raft info|logs|state|peers-json` on the data of stopped and running servers."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """`raftsim operator snapshot`: its files, its errors, and that it never leaves an incomplete file."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import json

@@ -1,7 +1,5 @@
 """`raftsim run`: its exit codes, its output, its determinism, and what it leaves behind."""
 
-from __future__ import annotations
-
 import contextlib
 import gzip
 import json

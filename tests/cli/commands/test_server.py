@@ -1,7 +1,5 @@
 """`raftsim server members` and `agent-info` against a scripted server: messages, streams, and exit codes."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

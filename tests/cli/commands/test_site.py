@@ -1,7 +1,5 @@
 """`raftsim site`. tests/web/browser/test_site.py checks the generated site in a browser."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 from pathlib import Path

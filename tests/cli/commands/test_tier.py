@@ -1,7 +1,5 @@
 """Scenarios with -tier=agent in `run`, `sweep`, and `shrink`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`raftsim tls` writes the same files as Nomad's commands."""
 
-from __future__ import annotations
-
 import re
 import ssl
 import stat

@@ -1,7 +1,5 @@
 """`raftsim ui -attach` shows a cluster that it doesn't own, in a real pseudo-terminal or as plain lines."""
 
-from __future__ import annotations
-
 import re
 import signal
 import socket

@@ -1,7 +1,5 @@
 """`raftsim var` against a scripted server."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`raftsim var lock` against a scripted server: its requests, and how it stops the child process."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

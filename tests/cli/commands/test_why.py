@@ -1,7 +1,5 @@
 """Test the output streams and exit codes of `raftsim why`. tests/ops/why checks the diagnoses."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

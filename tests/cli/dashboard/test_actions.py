@@ -1,7 +1,5 @@
 """Outcomes are never guessed, keys that don't apply say why, and commands survive the shell."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

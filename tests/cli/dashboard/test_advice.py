@@ -1,7 +1,5 @@
 """The status line claims no more than the servers show, and the hint fits the situation."""
 
-from __future__ import annotations
-
 from itertools import combinations_with_replacement, product
 
 import pytest

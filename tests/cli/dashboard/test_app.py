@@ -1,7 +1,5 @@
 """The dashboard of a live `raftsim demo`, in a real pseudo-terminal."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

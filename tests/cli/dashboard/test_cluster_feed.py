@@ -1,7 +1,5 @@
 """The list of events keeps what matters."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.cli.dashboard.cluster_feed import Event, with_event, with_meaning, with_quorum

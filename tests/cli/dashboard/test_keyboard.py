@@ -1,7 +1,5 @@
 """Only real key presses reach the dashboard."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.cli.dashboard.keyboard import DOWN_ARROW, UP_ARROW, KeyDecoder

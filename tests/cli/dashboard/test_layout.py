@@ -1,7 +1,5 @@
 """Every frame fills the terminal exactly, whatever its size and whatever the cluster's state."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from itertools import product

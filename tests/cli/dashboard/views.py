@@ -1,7 +1,5 @@
 """Builds the dashboard's view of a made-up cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """When no server responds, the error explains how to reach or start a local cluster."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A guessed command leads to a complete command, and a poor match isn't offered."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The web UI's worker, running in CPython instead of a browser."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

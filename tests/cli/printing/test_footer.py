@@ -1,7 +1,5 @@
 """The footer leaves nothing behind, and stays out of the shell's way."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Templates passed to `-t` produce the same output as Go's text/template."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

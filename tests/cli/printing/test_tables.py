@@ -1,7 +1,5 @@
 """Tables and key-value blocks."""
 
-from __future__ import annotations
-
 from raftsim.cli.printing.tables import columnize, format_kv, format_list
 
 

@@ -1,7 +1,5 @@
 """Color, wrapping, and tables on a terminal, and their absence in a pipe."""
 
-from __future__ import annotations
-
 import io
 import sys
 from pathlib import Path

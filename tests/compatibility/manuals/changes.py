@@ -1,7 +1,5 @@
 """How today's raftsim is known to differ from the released manual. A break doesn't belong here. Repair it."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -3,8 +3,6 @@
 The commands run with that release's own code. The file has the ones that didn't exit with 0, by page and line.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The pages of the latest release's manual that have something to run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache
 

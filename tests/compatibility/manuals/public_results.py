@@ -1,7 +1,5 @@
 """Compares the public part of a command's result with its released page. The wording of messages isn't public."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Runs a released page without relying on the wording of raftsim's output."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Stuck clusters are grouped and reported by their state, so that a baseline accepts only the bugs that it has."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from itertools import count

@@ -1,7 +1,5 @@
 """`raftsim test -keep-going` groups the failing seeds by symptom and reports each group."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from contextlib import redirect_stdout

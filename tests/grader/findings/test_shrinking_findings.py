@@ -1,7 +1,5 @@
 """A finding's fault schedule is short, readable, and still fails with the real deadline."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The checkers follow an implementation whose membership changes take effect when they're applied."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.check.expected_state import ExpectedServer, ExpectedState

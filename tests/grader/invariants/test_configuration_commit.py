@@ -1,7 +1,5 @@
 """The configuration that a new one replaces can commit the new one's entry, but nothing after it."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.grader.loading.implementation import implementation

@@ -1,7 +1,5 @@
 """A candidate's vote for itself binds it once it wins the term, and no sooner."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.check.all_checkers import Checkers

@@ -1,7 +1,5 @@
 """`raftsim test -lab` tests an unmodified MIT lab solution, in any layout or style, with reproducible results."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

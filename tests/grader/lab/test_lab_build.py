@@ -1,7 +1,5 @@
 """Any solution that builds in the lab also builds in raftsim, whatever its year and layout."""
 
-from __future__ import annotations
-
 from itertools import count
 
 import pytest

@@ -1,7 +1,5 @@
 """The lab checks fail a solution for the same reasons as the lab's own tests, and point to the responsible line."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Two toy libraries, and stand-ins for the `go` and `uv` commands that fetch them without a network."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

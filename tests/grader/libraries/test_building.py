@@ -1,7 +1,5 @@
 """`-library` pins a version or a fork, builds it once, and explains what's missing."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The catalog's entries are consistent, and version ranges select the right releases."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The simulated election rules of HashiCorp's products give the same failover times as the real library."""
 
-from __future__ import annotations
-
 import shutil
 from random import Random
 from statistics import median

@@ -1,7 +1,5 @@
 """The adapter for hashicorp/raft finds a known bug deterministically, and its labels need specific evidence."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A library's findings say which known issues they look like, and their commands replay them."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The adapter for PySyncObj finds a known bug deterministically, and only labels the releases that have a bug."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import os

@@ -1,7 +1,5 @@
 """The parts of the PySyncObj adapter that work without the library."""
 
-from __future__ import annotations
-
 from random import Random
 from types import SimpleNamespace
 

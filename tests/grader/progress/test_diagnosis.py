@@ -1,7 +1,5 @@
 """The model decides whether a cluster owes progress, and tells the causes of a stuck cluster apart."""
 
-from __future__ import annotations
-
 from itertools import accumulate
 
 import pytest

@@ -1,7 +1,5 @@
 """Every kind of failure points to a line of the user's code, in the terminal and in the report."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """A report's first screen keeps the events and log messages that explain the failure."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raftsim.check.violation import Violation

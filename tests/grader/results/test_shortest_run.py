@@ -1,7 +1,5 @@
 """The search removes everything that a failure doesn't need, and never turns it into another failure."""
 
-from __future__ import annotations
-
 from raftsim.check.violation import Violation
 from raftsim.grader.loading.implementation import implementation
 from raftsim.grader.results.plan_conversion import PlanConversion

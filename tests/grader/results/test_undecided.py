@@ -1,7 +1,5 @@
 """`raftsim test` doesn't report PASS if the linearizability check gave up."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

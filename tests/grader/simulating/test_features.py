@@ -1,7 +1,5 @@
 """An implementation that declares optional features passes if it's correct, and each of its bugs is found."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

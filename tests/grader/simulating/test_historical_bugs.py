@@ -1,7 +1,5 @@
 """The faults and checks cover kinds of bugs that production libraries have had."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.grader.loading.implementation import implementation

@@ -1,7 +1,5 @@
 """Once the faults have ended, the leader accepts commands and every server applies them."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.grader.loading.implementation import implementation

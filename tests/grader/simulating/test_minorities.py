@@ -1,7 +1,5 @@
 """A connected majority must elect a leader, and serve writes and reads, while the other servers stay down."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

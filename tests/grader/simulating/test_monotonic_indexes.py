@@ -1,7 +1,5 @@
 """The `monotonic` and `crashless` features."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The state at the end of a call isn't attributed to the call's earlier outputs."""
 
-from __future__ import annotations
-
 from raftsim.grader.loading import contract
 from raftsim.grader.loading.implementation import implementation
 from raftsim.grader.simulating.run import Run

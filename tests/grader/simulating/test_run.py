@@ -1,7 +1,5 @@
 """A single run can check an implementation that wasn't written with raftsim in mind."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

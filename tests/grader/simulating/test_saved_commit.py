@@ -1,7 +1,5 @@
 """A leader that saves its commit index has committed, even if it crashes before the call returns."""
 
-from __future__ import annotations
-
 from raftsim.grader.loading.implementation import implementation
 from raftsim.grader.simulating.faults import Plan
 from raftsim.grader.simulating.run import Options, Run

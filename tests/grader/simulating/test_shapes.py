@@ -1,7 +1,5 @@
 """Each common bug is found within 300 seeds in every shape of Raft in which it can do harm, and correct Rafts pass."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.grader.held_out import HELD_OUT, held_out

@@ -1,7 +1,5 @@
 """The parts of the contract for implementations with several threads: stalls, slow writes, checkpoints, and stacks."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

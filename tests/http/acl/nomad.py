@@ -4,8 +4,6 @@
 does, so that Nomad starts as a single server without clients, in a separate network namespace with only loopback.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """One real server with ACLs on, and tokens with every combination of permissions that the tests need."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Three simulated servers with ACLs on, whose operator API is called without sockets."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any, NamedTuple

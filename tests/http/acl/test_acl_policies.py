@@ -1,7 +1,5 @@
 """Test roles and policies on a live server. A token inherits its roles' policies, even as they change."""
 
-from __future__ import annotations
-
 from http.client import HTTPConnection
 from typing import Any
 

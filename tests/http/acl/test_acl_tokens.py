@@ -1,7 +1,5 @@
 """Test tokens on a live server: validation, reading other tokens, listing, expiration, and blocking queries."""
 
-from __future__ import annotations
-
 import re
 import threading
 from pathlib import Path

@@ -3,8 +3,6 @@
 The operations come from the OpenAPI description. An operation without a row in ROWS fails.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Test concurrent changes to tokens and roles through different servers, whose clocks may be wrong."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any
 

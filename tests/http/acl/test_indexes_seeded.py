@@ -1,7 +1,5 @@
 """Whenever a response changes, its index is higher and a blocking query for it returns."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from random import Random

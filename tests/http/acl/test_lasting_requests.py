@@ -1,7 +1,5 @@
 """A token's permissions are checked again when a blocking query ends."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

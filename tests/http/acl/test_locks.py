@@ -3,8 +3,6 @@
 Nor does a response show the items to a token that may only write.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from tests.http.acl.server import AclServer

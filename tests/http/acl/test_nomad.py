@@ -1,7 +1,5 @@
 """Check that tokens with multiple policies get the same permissions as in Nomad, using recorded or live responses."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

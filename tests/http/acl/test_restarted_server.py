@@ -1,7 +1,5 @@
 """A restarted server accounts for the token changes in the part of its log that it hasn't applied."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.http.acl.simulated import SimulatedAclCluster

@@ -1,7 +1,5 @@
 """Test a root key rehearsal on a simulated cluster. The states and errors are the ones that Nomad 1.11.3 returns."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Check that token and policy events contain no secrets, and that streams end when a token's permissions change."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

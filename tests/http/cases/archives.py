@@ -1,7 +1,5 @@
 """Valid and corrupt snapshot archives."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import hashlib

@@ -21,8 +21,6 @@ A file is a mapping of names to cases. `<word>` in a request or an expectation i
     unasked                 send nothing; the server responds anyway
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
 from pathlib import Path

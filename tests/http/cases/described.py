@@ -1,7 +1,5 @@
 """Finds the keys of responses that openapi.json does not describe."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

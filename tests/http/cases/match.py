@@ -3,8 +3,6 @@
 `!any x`, `!like REGEX`, `!above N`, `!is integer`, `!with ELEMENT` (a list with such an element).
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

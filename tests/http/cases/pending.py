@@ -1,7 +1,5 @@
 """Cases that are known to fail, with the reason. When one passes, the run fails until it is removed from the list."""
 
-from __future__ import annotations
-
 from typing import Final
 
 _WHY: Final[dict[str, tuple[str, ...]]] = {

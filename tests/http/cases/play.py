@@ -1,7 +1,5 @@
 """Runs a case: sends its requests in order and checks the last response."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

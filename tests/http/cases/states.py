@@ -1,7 +1,5 @@
 """The cluster states for the cases. Each one is built of real servers at its first use."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

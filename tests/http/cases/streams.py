@@ -1,7 +1,5 @@
 """Checks the first part of an endless response."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Runs every case against real servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 

@@ -1,7 +1,5 @@
 """Tests of the runner itself: against known responses, every kind of wrong expectation must fail."""
 
-from __future__ import annotations
-
 import gzip
 import threading
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 A JSON response with a key that openapi.json does not describe is a SchemaError.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import time

@@ -1,7 +1,5 @@
 """Test /v1/acl/ with ACLs disabled, and the node requests that authorization makes with ACLs enabled."""
 
-from __future__ import annotations
-
 import json
 from types import SimpleNamespace
 from typing import Any

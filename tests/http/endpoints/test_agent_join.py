@@ -1,7 +1,5 @@
 """/v1/agent/join and /v1/agent/force-leave."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.http.http_server import HttpServer

@@ -1,7 +1,5 @@
 """A stream that resumes at a dropped index reports the gap, and only then."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Test the keyring's parameters, errors, and public keys. See acl/test_root_keys.py for the key lifecycle."""
 
-from __future__ import annotations
-
 import json
 from base64 import urlsafe_b64decode
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """/v1/raftsim/members: reading and changing the membership."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

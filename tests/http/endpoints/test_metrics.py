@@ -1,7 +1,5 @@
 """/v1/metrics: Nomad's JSON, and the text format, parsed with the Prometheus grammar."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """/v1/operator/autopilot/, byte for byte: what cases/autopilot.yaml does not have already."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Test /v1/operator/raft/ with Raft protocols 2 and 3, including the error message for every failure."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.http.http_server import HttpServer

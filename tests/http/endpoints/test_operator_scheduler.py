@@ -1,7 +1,5 @@
 """Test reading and replacing /v1/operator/scheduler/configuration."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, replace
 

@@ -1,7 +1,5 @@
 """Test saving and restoring snapshots over HTTP, including large bodies and cleanup after interruptions."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import io

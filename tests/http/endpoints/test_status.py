@@ -1,7 +1,5 @@
 """Test routing, redirects, /v1/status/, /v1/regions, /v1/agent/, and /v1/raftsim/."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

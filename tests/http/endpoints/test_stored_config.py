@@ -1,7 +1,5 @@
 """Test that a read waits for a new cluster's initial configuration."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.http.endpoints.stored_config import read_config

@@ -1,7 +1,5 @@
 """The event stream and the log monitor, which share their fixtures and contract table."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

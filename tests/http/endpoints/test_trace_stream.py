@@ -1,7 +1,5 @@
 """/v1/raftsim/events: trace records as server-sent events."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """/v1/operator/raft/transfer-leadership: parameter checks, the request to the node, and all outcomes."""
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 import pytest

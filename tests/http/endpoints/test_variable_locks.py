@@ -1,7 +1,5 @@
 """Test lock operations on PUT /v1/var/ and the JSON encoding of locks."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.http.endpoints.variable_json import encode_variables

@@ -1,7 +1,5 @@
 """Check that long variable lists behave like short ones, including pagination, filters, and permissions."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import json

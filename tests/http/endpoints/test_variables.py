@@ -1,7 +1,5 @@
 """/v1/vars and /v1/var/."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.http.http_server import HttpServer

@@ -1,7 +1,5 @@
 """Test filter expressions on variable lists."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

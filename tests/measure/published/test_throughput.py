@@ -1,7 +1,5 @@
 """The throughput of the simulated leader follows from its costs, and a leader that writes first is detected."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.measure.published.throughput import (

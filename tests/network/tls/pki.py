@@ -1,7 +1,5 @@
 """Certificates for all tests, valid and invalid, made once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime, timedelta, tzinfo

@@ -1,7 +1,5 @@
 """Tests for the contents of generated certificates, and for which CAs can sign them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests of whole clusters with TLS: elections, replication, failover, and no unencrypted data."""
 
-from __future__ import annotations
-
 import json
 import socket
 import stat

@@ -1,7 +1,5 @@
 """Tests of the TLS layer on both event loops, with asyncio's own TLS on the other side."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import hashlib

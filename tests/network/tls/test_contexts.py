@@ -1,7 +1,5 @@
 """Tests of invalid TLS settings and files, and of reloading certificates."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import shutil

@@ -1,7 +1,5 @@
 """Tests of discovery requests over TLS to servers with and without a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

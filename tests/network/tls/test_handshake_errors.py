@@ -1,7 +1,5 @@
 """Tests for translating OpenSSL's errors."""
 
-from __future__ import annotations
-
 import ssl
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of the operator API and CLI over HTTPS: accepted and rejected certificates, and the error messages."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

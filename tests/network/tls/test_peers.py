@@ -1,7 +1,5 @@
 """Tests of links between servers over TLS: accepted and rejected certificates, and the warnings on both sides."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import ssl

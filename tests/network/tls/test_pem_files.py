@@ -1,7 +1,5 @@
 """Tests for reading and writing certificate and key files."""
 
-from __future__ import annotations
-
 import os
 import stat
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests for verifying peer names and reloading a server's TLS settings."""
 
-from __future__ import annotations
-
 import ssl
 from dataclasses import replace
 

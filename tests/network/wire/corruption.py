@@ -1,7 +1,5 @@
 """Corrupts valid payloads. Random bytes are almost never valid msgpack, so they don't reach a decoder's checks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -4,8 +4,6 @@ A decoder must return a value or raise its documented error. Exceeding the cap r
 queries are exempt from the limit, so they only get small hostile values. Every field around them also gets large ones.
 """
 
-from __future__ import annotations
-
 import resource
 import sys
 from collections.abc import Callable

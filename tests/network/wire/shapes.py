@@ -1,7 +1,5 @@
 """MessagePack that takes far more memory than its size. Each function takes an approximate size in bytes."""
 
-from __future__ import annotations
-
 from functools import partial
 
 

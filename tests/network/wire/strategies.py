@@ -1,7 +1,5 @@
 """Hypothesis strategies for all messages that a correct server can send."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Tests for the encoding of client hellos, requests, and responses."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

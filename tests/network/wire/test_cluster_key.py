@@ -1,7 +1,5 @@
 """A server with a key only accepts servers with the same key, for links, discovery, and log streaming."""
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 from dataclasses import replace

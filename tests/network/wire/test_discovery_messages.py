@@ -1,7 +1,5 @@
 """The encoding of discovery messages."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

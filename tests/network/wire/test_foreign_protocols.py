@@ -1,7 +1,5 @@
 """Tests for detecting HTTP and TLS traffic on the RPC port."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.network.wire.foreign_protocols import ForeignProtocol, foreign_protocol

@@ -1,7 +1,5 @@
 """Runs the decoder fuzzer in a separate process, which has a memory cap."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The Hello: which servers accept each other, and why others are rejected."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests for converting plain data to msgpack and back."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

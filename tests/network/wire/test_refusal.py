@@ -1,7 +1,5 @@
 """Tests for the frame that explains why a connection is rejected."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.network.wire.frames import HEADER_BYTES, frame

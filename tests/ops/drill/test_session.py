@@ -1,7 +1,5 @@
 """`raftsim drill`: injecting the outage and detecting the repair."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Finding and stopping the processes of a job."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """A `var lock` job ends before its lock is free, however `var lock`, its supervisor, or the job's shell ends."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import signal

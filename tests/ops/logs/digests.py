@@ -1,7 +1,5 @@
 """Build digests from handwritten lines."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import islice, product
 from string import ascii_lowercase

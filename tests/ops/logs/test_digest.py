@@ -1,7 +1,5 @@
 """Group warnings and errors by template, in bounded memory."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from raftsim.ops.logs.catalog import Role

@@ -1,7 +1,5 @@
 """Show the digest in the HTML report."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from raftsim.ops.logs.diagnosis.diagnose import diagnose

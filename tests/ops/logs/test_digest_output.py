@@ -1,7 +1,5 @@
 """Format the digest as text and JSON."""
 
-from __future__ import annotations
-
 from raftsim.ops.logs.catalog import Role
 from raftsim.ops.logs.digest import MAX_GROUPS, Digest
 from raftsim.ops.logs.digest_output import digest_json, digest_text, has_problems

@@ -1,7 +1,5 @@
 """Keep the decisive line among the groups that are shown."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.ops.logs.catalog import Role

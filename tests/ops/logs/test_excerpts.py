@@ -1,7 +1,5 @@
 """Shorten long lines without losing the inner error."""
 
-from __future__ import annotations
-
 from raftsim.ops.logs.excerpts import excerpt, line_excerpt
 from tests.ops.logs.digests import line
 

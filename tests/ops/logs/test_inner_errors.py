@@ -1,7 +1,5 @@
 """Classify errors as Go, the operating systems, and the products' libraries word them."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.ops.logs.inner_errors import ErrorClass, classify_error, find_error

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from raftsim.ops.logs.load_catalog import BadCatalog, catalog_for, check_references, longest_literal, parse_catalog

@@ -1,7 +1,5 @@
 """Real etcd servers on loopback, which take the steps of a plan."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

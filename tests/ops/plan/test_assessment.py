@@ -1,7 +1,5 @@
 """A plan is only called safe if every step is verified and no missing fact matters."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

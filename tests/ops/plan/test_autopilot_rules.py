@@ -1,7 +1,5 @@
 """The model's autopilot settings decide what the forecast and the simulation can count on."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.ops.plan.assumptions import assumptions_of

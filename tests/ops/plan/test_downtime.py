@@ -1,7 +1,5 @@
 """A model's product and version select its election rules, and those determine the predicted downtime."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.ops.plan.downtime import Cause, Downtime, Failover, predict_downtime

@@ -1,7 +1,5 @@
 """The forecast agrees with a brute-force quorum calculation, and covers every timing of autopilot."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from itertools import combinations
 

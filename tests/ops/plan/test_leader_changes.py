@@ -1,7 +1,5 @@
 """Which steps of a plan may replace the leader, depending on the results of earlier elections."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.ops.plan.forecast import forecast_plan

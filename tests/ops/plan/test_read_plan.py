@@ -1,7 +1,5 @@
 """An error in a plan names its cause."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

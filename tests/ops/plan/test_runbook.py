@@ -1,7 +1,5 @@
 """A runbook has the product's commands with real IDs, and a check after each step."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The summary only asks for commands that the cluster's release has."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The scenario file describes the observed cluster, whatever its servers are called."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

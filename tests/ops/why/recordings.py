@@ -6,8 +6,6 @@ write was attempted before the survey. `leader-only` means that a firewall rejec
 `weak-token` that the token only had operator:read.
 """
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Surveys a simulated raftsim cluster the way that `raftsim why` surveys a live one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """The situations in `headlines.json`, with the expected headlines of `raftsim why` (`says`) and the web UI."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any, Final

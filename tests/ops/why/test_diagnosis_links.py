@@ -1,7 +1,5 @@
 """Verdicts on clusters whose servers run, but have broken links or are between two leaders."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Compare the pure rules with a brute-force model of random clusters."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from itertools import combinations
 

@@ -1,7 +1,5 @@
 """Verdicts on surveys of real servers whose heartbeats work, whether or not their entries commit."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Diagnose outages of a simulated raftsim cluster."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable
 from dataclasses import replace

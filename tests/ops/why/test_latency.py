@@ -1,7 +1,5 @@
 """A voter only counts toward the tolerance if it's known to respond in time."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

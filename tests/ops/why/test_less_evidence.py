@@ -4,8 +4,6 @@ This can't hold for a fault in a server outside the configuration. Without that 
 survey is identical to a healthy cluster's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import replace
 

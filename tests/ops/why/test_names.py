@@ -1,7 +1,5 @@
 """Display names are short but distinct."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.ops.why.names import display_names

@@ -1,7 +1,5 @@
 """A model reflects every problem that the diagnosis found."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.ops.plan.assumptions import assumptions_of

@@ -1,7 +1,5 @@
 """A member that replicates only counts toward the tolerance if its gossip and its listener are known to work."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The choice of the history that a repair keeps."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

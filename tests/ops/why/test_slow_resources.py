@@ -1,7 +1,5 @@
 """Diagnose transfers, slow disks, and slow DNS lookups."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

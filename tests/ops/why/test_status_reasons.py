@@ -1,7 +1,5 @@
 """The exact sentences of `raftsim why`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from raftsim.bughunt.swarm.client_requests import put

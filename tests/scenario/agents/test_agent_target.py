@@ -1,7 +1,5 @@
 """`Cluster` and property tests in the agent tier."""
 
-from __future__ import annotations
-
 import gc
 import json
 import subprocess

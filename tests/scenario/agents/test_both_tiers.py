@@ -1,7 +1,5 @@
 """The bundled scenarios have the same verdict in both tiers, unless they hold messages."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.base.tiers import AGENT, TIERS

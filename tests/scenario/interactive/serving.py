@@ -1,7 +1,5 @@
 """Virtual clusters with ports. A thread drives them, as the main thread does in `raftsim demo -time=virtual`."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Steps from the web UI, mixed with changes that other commands make."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from raftsim.faults.partition_shapes import links_around

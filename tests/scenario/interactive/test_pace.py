@@ -1,7 +1,5 @@
 """Virtual time follows the speed setting, and doesn't catch up after falling behind."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.scenario.interactive.pace import Pace

@@ -1,7 +1,5 @@
 """Long-running user steps: the cluster keeps running, the clock stays controllable, and the run can be replayed."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from concurrent.futures import Future

@@ -1,7 +1,5 @@
 """Time travel: a simulated cluster's history is replayed exactly, and later events are undone."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Interactive steps, and the scenario that records them. For live servers, see tests/web/browser/test_hand.py."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.base.errors import Refused

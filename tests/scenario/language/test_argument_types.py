@@ -1,7 +1,5 @@
 """The types of conditions and top-level keys match the language, and mypy rejects a misspelled key."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

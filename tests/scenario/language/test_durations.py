@@ -1,7 +1,5 @@
 """Files, `-do`, flags, Python, and the JSON Schema agree on what a duration is."""
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 from math import inf, nan

@@ -1,7 +1,5 @@
 """The scenario parser reports every error with its position and a helpful message."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from pathlib import Path
 

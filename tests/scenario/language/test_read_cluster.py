@@ -1,7 +1,5 @@
 """The keys of `cluster` that describe a real cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.scenario.language.load import parse

@@ -1,7 +1,5 @@
 """The schema from `raftsim schema scenario` accepts and rejects the same files as the parser."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Scenario files, `run -do`, and plans accept each other's words for the same action."""
 
-from __future__ import annotations
-
 import jsonschema
 import pytest
 

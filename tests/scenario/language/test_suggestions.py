@@ -1,7 +1,5 @@
 """The suggestion for an unknown word is right or absent."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.scenario import Cluster

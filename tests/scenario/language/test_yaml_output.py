@@ -1,7 +1,5 @@
 """Scenarios round-trip through YAML, and can be simplified as plain data."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Scripts that print a product's version, which is all that raftsim needs from it before a run starts."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster

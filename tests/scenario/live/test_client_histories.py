@@ -1,7 +1,5 @@
 """A live run checks its clients' histories while the clients keep running."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.scenario.language.load import parse

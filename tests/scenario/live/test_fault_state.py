@@ -1,7 +1,5 @@
 """Sending faults to live servers."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.agent.process import RUNNING

@@ -1,7 +1,5 @@
 """The statuses, restarts, and relays of live servers."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import Future
 from contextlib import closing

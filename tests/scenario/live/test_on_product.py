@@ -1,7 +1,5 @@
 """`-on` reports a product's unsupported steps before anything starts. Stub scripts stand in for the programs."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """A scenario's premises reach the product, or the scenario is skipped before any server starts."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

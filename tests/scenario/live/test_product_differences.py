@@ -1,7 +1,5 @@
 """Steps allow for the ways in which a real product differs from raftsim. Simulated servers stand in for its servers."""
 
-from __future__ import annotations
-
 from math import inf
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Steps and conditions don't accept the configuration of a server that's out of date."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.scenario import Cluster, Ended

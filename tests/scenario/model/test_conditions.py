@@ -1,7 +1,5 @@
 """Conditions and selectors on given statuses of servers."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`acked: present` covers every way that a scenario can write a variable."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

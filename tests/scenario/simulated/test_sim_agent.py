@@ -1,7 +1,5 @@
 """What the comparison in tests/conformance/ can't see of the agent's stand-in."""
 
-from __future__ import annotations
-
 import gc
 
 import aiohttp

@@ -1,7 +1,5 @@
 """Caching server statuses doesn't change a run."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.scenario import runner

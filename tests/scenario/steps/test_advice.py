@@ -1,7 +1,5 @@
 """A failed step gives the cause from the cluster's state, and following its advice helps."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

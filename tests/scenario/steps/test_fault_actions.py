@@ -1,7 +1,5 @@
 """Fault steps. A fault that has no effect makes the run vacuous."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 from unittest.mock import MagicMock

@@ -1,7 +1,5 @@
 """Operator steps: leadership transfers and membership changes, with and without `wait`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

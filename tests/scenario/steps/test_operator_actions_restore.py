@@ -1,7 +1,5 @@
 """A simulated restore knows whether its snapshot is from the current history."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.machine.variable_commands import acquire_command, release_command

@@ -1,7 +1,5 @@
 """The steps of lectures: captions, and writes and reads of variables with a name."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Every run checks its requests without a `verify` step, and accepts whatever a correct cluster may do."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Operator steps wait for the leader that their requests go to."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.scenario.language.inline_steps import scenario_of

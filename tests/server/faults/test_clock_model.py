@@ -1,7 +1,5 @@
 """Tests of clocks that drift or jump."""
 
-from __future__ import annotations
-
 from math import inf, nan
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the JSON format of fault models, and of its validation."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import nan
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests of injected file errors."""
 
-from __future__ import annotations
-
 import errno
 
 import pytest

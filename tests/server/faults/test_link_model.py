@@ -1,7 +1,5 @@
 """Unit tests for the link model. tests/sim/test_network.py covers its effects on a cluster."""
 
-from __future__ import annotations
-
 from math import inf
 from random import Random
 from statistics import median

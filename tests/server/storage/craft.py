@@ -1,7 +1,5 @@
 """Makes archives with arbitrary errors."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import json

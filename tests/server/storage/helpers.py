@@ -1,7 +1,5 @@
 """Helpers for small writes, a model of their result, and the places of frames."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 

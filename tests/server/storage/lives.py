@@ -1,7 +1,5 @@
 """Random operations of a server on its disk, and a model of the state that a start must find after a crash."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from dataclasses import dataclass, field
 from random import Random

@@ -1,7 +1,5 @@
 """Tests of the statistics and listings of an archive's state."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.machine.acl_commands import bootstrap_command, put_policy_command

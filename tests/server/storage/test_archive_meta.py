@@ -1,7 +1,5 @@
 """Tests of parsing and validating an archive's meta.json."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.server.storage.archive_meta import ArchiveError, parse_meta

@@ -1,7 +1,5 @@
 """Tests of redacted archives: they have no secrets, everything else, and can be restored."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import count
 

@@ -1,7 +1,5 @@
 """Tests of the marker that carries the commit index from a clean shutdown to the next start."""
 
-from __future__ import annotations
-
 import errno
 from contextlib import suppress
 from random import Random

@@ -1,7 +1,5 @@
 """Tests of the data directory: lock, identity, log, and the order in which they are created."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """Tests of the lock file of a data directory."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

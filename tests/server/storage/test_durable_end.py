@@ -1,7 +1,5 @@
 """Tests of the marker that records the durable end of the log."""
 
-from __future__ import annotations
-
 import errno
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of converting operating system errors to storage errors."""
 
-from __future__ import annotations
-
 import errno
 
 import pytest

@@ -1,7 +1,5 @@
 """The real and the simulated file system behave alike. Only the real one has permissions and pipes."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Callable

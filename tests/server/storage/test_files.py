@@ -1,7 +1,5 @@
 """Tests of the file port on a real file system."""
 
-from __future__ import annotations
-
 import errno
 import os
 from contextlib import closing

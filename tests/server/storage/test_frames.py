@@ -1,7 +1,5 @@
 """Tests of the frame format."""
 
-from __future__ import annotations
-
 import struct
 import zlib
 

@@ -1,7 +1,5 @@
 """Tests of streaming decompression. The error messages match Go's."""
 
-from __future__ import annotations
-
 import gzip
 import io
 

@@ -1,7 +1,5 @@
 """Tests of the format and validation of identity.json."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

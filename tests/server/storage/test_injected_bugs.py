@@ -1,7 +1,5 @@
 """Injects well-known write-ahead log bugs one at a time, and checks that each test fails only with its bug."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Tests that `inspect` reports the same state as startup would, without changing anything."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 from threading import Event, Thread

@@ -1,7 +1,5 @@
 """Tests of grouping, encoding, and replaying log records."""
 
-from __future__ import annotations
-
 import msgpack
 import pytest
 

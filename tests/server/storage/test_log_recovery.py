@@ -1,7 +1,5 @@
 """Tests of corrupt logs. A torn tail is truncated and reported, and other corruption fails with the filename."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Tests of the file operations in a forced recovery. tests/agent/test_peers_json.py covers the procedure."""
 
-from __future__ import annotations
-
 import errno
 import os
 from contextlib import closing

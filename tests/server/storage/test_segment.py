@@ -1,7 +1,5 @@
 """Tests of the format and size of log segments."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.raft.log import HardState

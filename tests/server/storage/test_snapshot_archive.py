@@ -1,7 +1,5 @@
 """Tests of archives: the exact bytes that are written, and the refusal of invalid ones."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import json

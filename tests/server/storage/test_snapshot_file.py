@@ -1,7 +1,5 @@
 """Tests of the snapshot file format, including malformed files that have valid checksums."""
 
-from __future__ import annotations
-
 import struct
 from contextlib import closing
 

@@ -1,7 +1,5 @@
 """Tests that local snapshots are saved while the log is being written, retained, and read in chunks."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Iterator
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Tests of power loss at any point, with snapshots. Recovery must find all acknowledged data and nothing else."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from random import Random
 

@@ -1,7 +1,5 @@
 """Tests of corrupt and missing snapshots. The log replaces them if possible, and otherwise startup fails."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from pathlib import Path
 

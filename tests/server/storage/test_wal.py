@@ -1,7 +1,5 @@
 """Tests of appending: segments, split batches, and disk errors."""
 
-from __future__ import annotations
-
 import errno
 from pathlib import Path
 from random import Random

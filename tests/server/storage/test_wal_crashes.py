@@ -1,7 +1,5 @@
 """Tests of power loss and disk errors. Recovery must find all acknowledged writes and nothing that wasn't written."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """A class whose commands depend on each other, and variants with one bug each."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import Enum
 

@@ -1,7 +1,5 @@
 """An ordinary client program that increments a counter in a variable and retries after errors."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import uuid

@@ -3,8 +3,6 @@
 Each program returns orders and results, never durations.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Coroutine

@@ -1,7 +1,5 @@
 """An action that's scheduled with `after` either runs on time or fails the run."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -1,7 +1,5 @@
 """A clock is virtual no matter where it was stored before the run, and real again afterward."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime as dt
 import gc

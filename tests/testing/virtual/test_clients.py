@@ -1,7 +1,5 @@
 """Client libraries run unmodified in virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

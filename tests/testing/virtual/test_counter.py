@@ -1,7 +1,5 @@
 """Virtual time finds and reproduces a duplicate write caused by unsafe retries."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

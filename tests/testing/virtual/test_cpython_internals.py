@@ -1,7 +1,5 @@
 """An incompatible Python is reported before a run starts, and CI covers every version that's listed as checked."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import ctypes

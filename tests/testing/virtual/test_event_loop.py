@@ -1,7 +1,5 @@
 """Programs with timers, tasks and locks give the same results in virtual and real time."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator

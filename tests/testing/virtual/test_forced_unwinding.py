@@ -1,7 +1,5 @@
 """A run ends even if the program's retry loop swallows every exception."""
 
-from __future__ import annotations
-
 import asyncio
 import queue
 import sys

@@ -1,7 +1,5 @@
 """Locks and queues that were created before a run wait in virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import queue
 import threading

@@ -1,7 +1,5 @@
 """Objects that outlive a run keep working, both in later runs and in real time."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import datetime as dt

@@ -1,7 +1,5 @@
 """The seed determines everything that a program sees, and calls that would leave the simulation are rejected."""
 
-from __future__ import annotations
-
 import _socket
 import _thread
 import asyncio

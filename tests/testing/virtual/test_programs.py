@@ -1,7 +1,5 @@
 """The comparison with real time tolerates a disturbed run, but still detects real differences."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 

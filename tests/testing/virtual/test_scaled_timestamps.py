@@ -1,7 +1,5 @@
 """A monotonic timestamp that an earlier run stored in another unit is reported."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

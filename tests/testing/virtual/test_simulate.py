@@ -1,7 +1,5 @@
 """The simulated cluster has the same interface as the live one, and its faults affect the program."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """A run reports the wall-clock timestamps that the program took before it."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime as dt
 import logging

@@ -1,7 +1,5 @@
 """Programs with threads give the same results in virtual and real time."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import queue

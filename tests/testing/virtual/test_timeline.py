@@ -1,7 +1,5 @@
 """A monotonic timestamp from real time or from an earlier run is in the past, although each run's clock starts at 0."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import marshal

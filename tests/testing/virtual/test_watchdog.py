@@ -1,7 +1,5 @@
 """A run ends when it's interrupted or stuck, but not while a debugger has stopped it."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import os

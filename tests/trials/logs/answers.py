@@ -1,7 +1,5 @@
 """Run `raftsim explain -json` on an outage's logs: first on all of them together, then on each one alone."""
 
-from __future__ import annotations
-
 import io
 import json
 import tempfile

@@ -4,8 +4,6 @@ The logs include the cluster's setup, when servers start one at a time and can't
 it doesn't excuse a claim.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from tests.trials.cluster import Json

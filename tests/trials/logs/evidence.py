@@ -1,7 +1,5 @@
 """Decide whether the logs contain a fault's cause, using plain substrings that don't depend on raftsim's catalog."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from tests.trials.logs.outage import Outage

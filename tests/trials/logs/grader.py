@@ -1,7 +1,5 @@
 """Grade the answers of `raftsim explain -json` by their structured fields."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """Find harmful advice: a destructive step where the data is intact, or another product's command."""
 
-from __future__ import annotations
-
 import re
 
 from tests.trials.cluster import Json

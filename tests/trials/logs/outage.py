@@ -1,7 +1,5 @@
 """What really happened in an outage trial, and what its servers logged. Servers are identified by their index."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Usage: python -m tests.trials.logs.recordings TRIAL_DIRECTORY...
 """
 
-from __future__ import annotations
-
 import json
 import lzma
 import sys

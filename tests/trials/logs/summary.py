@@ -1,7 +1,5 @@
 """Describe graded log trials, and compare their totals with the targets."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The grader accepts right answers and catches wrong ones. Server `k` is named `nk`, and n0 is the first leader."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Run `raftsim explain` on the logs of real outages, and grade it against what really happened."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What a seed chooses before the cluster exists: its shape, and how the user models it."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Carry out a plan without a runbook, as a careful operator does: wait for each step's effect before the next."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Callable, Sequence

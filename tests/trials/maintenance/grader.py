@@ -1,7 +1,5 @@
 """Grade the records of maintenance trials. The grader reads JSON only, never raftsim's messages."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

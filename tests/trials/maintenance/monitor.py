@@ -1,7 +1,5 @@
 """Write continuously during a plan, and measure the fault tolerance within and after each action."""
 
-from __future__ import annotations
-
 import itertools
 import threading
 import time

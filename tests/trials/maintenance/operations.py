@@ -3,8 +3,6 @@
 An operation returns whether the product accepted it. One that the product doesn't have returns False.
 """
 
-from __future__ import annotations
-
 import base64
 import signal
 from abc import ABC, abstractmethod

@@ -3,8 +3,6 @@
 The generator's idea of the cluster only keeps plans plausible. Whether a plan is safe is always measured.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Run `twin` and `plan` as a user does, and record their output. Saved input works without servers."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Carry out a plan by following its runbook, and record the state after each of the runbook's steps."""
 
-from __future__ import annotations
-
 import random
 import re
 import time

@@ -1,7 +1,5 @@
 """The ways in which a user gives a cluster to `twin`: by address, or as output copied from a terminal."""
 
-from __future__ import annotations
-
 import json
 import random
 from dataclasses import dataclass, field

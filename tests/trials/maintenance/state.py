@@ -1,7 +1,5 @@
 """A measured state of the cluster, and its comparison with the effect that a runbook states."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

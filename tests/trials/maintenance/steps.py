@@ -1,7 +1,5 @@
 """The steps of a maintenance plan, and the text that a user types for them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 

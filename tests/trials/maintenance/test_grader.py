@@ -1,7 +1,5 @@
 """The grader accepts a correct answer, and catches each kind of wrong one."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, replace
 
 import pytest

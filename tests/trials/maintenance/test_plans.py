@@ -1,7 +1,5 @@
 """The generator is deterministic, and covers what a user can write."""
 
-from __future__ import annotations
-
 import json
 import random
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """The trial's user understands what `twin` and `plan` print."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

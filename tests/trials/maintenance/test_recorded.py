@@ -1,7 +1,5 @@
 """Replay recorded trials: run `twin` and `plan` on the saved output, and grade them against the saved measurements."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

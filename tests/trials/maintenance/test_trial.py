@@ -1,7 +1,5 @@
 """Maintenance trials on real servers. They're skipped without root or the products."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Run one maintenance trial, and record what raftsim said and what really happened."""
 
-from __future__ import annotations
-
 import os
 import random
 from dataclasses import asdict, replace

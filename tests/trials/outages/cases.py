@@ -1,7 +1,5 @@
 """Turn a seed into a cluster and up to two faults."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 

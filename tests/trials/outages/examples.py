@@ -1,7 +1,5 @@
 """Handwritten records and answers for testing the grader. Server `k` has the ID `id-k`, and server 0 is the leader."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from tests.trials import network

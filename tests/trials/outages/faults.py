@@ -1,7 +1,5 @@
 """The faults that a trial can inject, and which diagnoses are right for each."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from dataclasses import dataclass

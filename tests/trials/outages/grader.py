@@ -4,8 +4,6 @@ The grader reads only structured fields, never sentences, so rewording a message
 change while `why` runs. A violation therefore counts only if it holds against the truth both before and after.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from enum import StrEnum

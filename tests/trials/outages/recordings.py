@@ -3,8 +3,6 @@
 Usage: python -m tests.trials.outages.recordings TRIAL_DIRECTORY...
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import sys

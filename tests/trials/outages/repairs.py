@@ -3,8 +3,6 @@
 This covers the repairs that need only the product's CLI: unsealing, removing a member, and clearing etcd's quota alarm.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 

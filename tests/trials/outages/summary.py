@@ -1,7 +1,5 @@
 """Describe graded trials, and compare their totals with the targets."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from tests.trials.cluster import Json

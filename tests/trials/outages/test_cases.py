@@ -1,7 +1,5 @@
 """The generator covers what it promises."""
 
-from __future__ import annotations
-
 from tests.trials.cluster_spec import NAME_STYLES, PRODUCTS
 from tests.trials.outages.cases import draw_case
 from tests.trials.outages.faults import FAULTS

@@ -1,7 +1,5 @@
 """The grader accepts right answers, and catches each kind of wrong answer."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Replay what `raftsim why` observed on real servers, and grade the current rules against the measured truth."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

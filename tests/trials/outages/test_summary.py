@@ -1,7 +1,5 @@
 """The summary's figures and targets."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, replace
 
 from tests.trials.cluster import Json

@@ -1,7 +1,5 @@
 """Outage trials on real servers. They're skipped without root or the products."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Run one outage trial: build, inject, measure, run `raftsim why`, measure again, and try its repairs."""
 
-from __future__ import annotations
-
 import json
 import sys
 import time

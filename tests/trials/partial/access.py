@@ -1,7 +1,5 @@
 """Limit what the operator can see, with a weaker token, a firewall, or a load balancer."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import select

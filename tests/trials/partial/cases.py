@@ -1,7 +1,5 @@
 """Turn a seed into a cluster, a workload, at most one fault, and a limit on the operator's access."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 

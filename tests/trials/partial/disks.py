@@ -1,7 +1,5 @@
 """Full, slow, and failing disks. The mounts and tracers disappear with the trial's namespaces."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The partial failures that a trial can inject. None has an expected verdict, because writes decide what's true."""
 
-from __future__ import annotations
-
 import subprocess
 import threading
 import time

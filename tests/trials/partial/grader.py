@@ -3,8 +3,6 @@
 The cluster can change while raftsim runs, so a verdict is only false if both measurements around it contradict it.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 from tests.trials.partial.faults import FAULTS

@@ -1,7 +1,5 @@
 """Everything that the grader needs to know about one trial. Servers are identified by their index."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from tests.trials.cluster import Json

@@ -1,7 +1,5 @@
 """Describe graded trials, and compare their totals with the targets."""
 
-from __future__ import annotations
-
 from tests.trials.cluster import Json
 from tests.trials.partial.grader import Check, grade
 from tests.trials.partial.record import Record

@@ -1,7 +1,5 @@
 """Seeds reach every fault, and healthy clusters of every product."""
 
-from __future__ import annotations
-
 import itertools
 
 from tests.trials.cluster_spec import PRODUCTS

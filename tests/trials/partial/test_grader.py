@@ -1,7 +1,5 @@
 """The grader catches each kind of false verdict, and always saying "unknown" doesn't meet the targets."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 
 import pytest

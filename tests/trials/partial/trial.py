@@ -1,7 +1,5 @@
 """Run one partial failure trial: inject, write, get verdicts with both kinds of access, and test the tolerance."""
 
-from __future__ import annotations
-
 import json
 import time
 from concurrent.futures import ThreadPoolExecutor

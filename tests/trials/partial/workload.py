@@ -1,7 +1,5 @@
 """The writes of a cluster's ordinary clients."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Build a healthy cluster of any product."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.trials.cluster import Cluster

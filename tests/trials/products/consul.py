@@ -1,7 +1,5 @@
 """Real Consul servers."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.trials.cluster import Server

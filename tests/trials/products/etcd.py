@@ -1,7 +1,5 @@
 """Real etcd servers."""
 
-from __future__ import annotations
-
 import base64
 from typing import Any
 

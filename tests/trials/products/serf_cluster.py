@@ -1,7 +1,5 @@
 """What Nomad and Consul share: discovery through gossip, and the operator API."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import ClassVar
 

@@ -1,7 +1,5 @@
 """Real Vault servers, with integrated storage and a single unseal key."""
 
-from __future__ import annotations
-
 from tests.trials.cluster import Cluster, Json, Member, Server
 from tests.trials.waiting import SetupError, in_parallel, wait_for
 

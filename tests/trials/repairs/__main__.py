@@ -3,8 +3,6 @@
 Exits with 1 if a repair fails or a cluster can't be built.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

@@ -1,7 +1,5 @@
 """An administrator who follows printed steps literally, and fills in their placeholders."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The states in which repairs are tested. To test another repair, add a case here and teach admin.py its steps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

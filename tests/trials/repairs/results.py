@@ -1,7 +1,5 @@
 """The repair trials that have passed. The manual's list of tested repairs is generated from them."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

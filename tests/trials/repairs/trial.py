@@ -1,7 +1,5 @@
 """Run one repair trial. Its seed is the index of its case."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """One browser for all tests, and pages that must not report any error."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import AsyncIterator, Iterator, Sequence

@@ -1,7 +1,5 @@
 """A malicious trace."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Any, Final

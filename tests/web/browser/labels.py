@@ -1,7 +1,5 @@
 """Finds labels that are clipped or overlapped, in HTML, in SVG, and on a canvas."""
 
-from __future__ import annotations
-
 from playwright.async_api import Page
 
 from tests.web.browser.look import open_panels

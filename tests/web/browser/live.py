@@ -1,7 +1,5 @@
 """Real servers, and a page that shows and controls them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path

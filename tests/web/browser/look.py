@@ -1,7 +1,5 @@
 """Helpers for every page: opening its panels, and checking its accessibility and width."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 from importlib.resources import files

@@ -1,7 +1,5 @@
 """Take the documentation's screenshots: `python -m tests.web.browser.pictures [NAME...]`."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The web UI of `raftsim ui -attach` controls a cluster that outlives it."""
 
-from __future__ import annotations
-
 import re
 import signal
 

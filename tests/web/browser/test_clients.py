@@ -1,7 +1,5 @@
 """The web UI shows a program's client separately from the simulated servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

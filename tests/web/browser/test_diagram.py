@@ -1,7 +1,5 @@
 """The cluster diagram: no text is covered by a message, a server or another text, or cut off at the edge."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

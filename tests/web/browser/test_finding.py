@@ -1,7 +1,5 @@
 """Test search, interval statistics, and run comparison, using the keyboard."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Iterator

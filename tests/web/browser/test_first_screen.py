@@ -1,7 +1,5 @@
 """Test a running cluster's first screen: its status, the common actions, and presentation mode."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Iterator

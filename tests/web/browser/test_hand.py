@@ -1,7 +1,5 @@
 """Test web UI actions on live servers, and replay the recorded scenario in virtual time."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The checks of the test harness find errors."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

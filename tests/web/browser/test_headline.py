@@ -1,7 +1,5 @@
 """Test the web UI's headline in the same situations as `raftsim why`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

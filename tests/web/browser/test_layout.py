@@ -1,7 +1,5 @@
 """Test that the main panels fit on the first screen, and that no label is clipped at any size."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """All lectures in one file, which plays from the disk, with the keys of a presenter alone."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

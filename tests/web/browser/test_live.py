@@ -1,7 +1,5 @@
 """Test the web UI with a live cluster: events appear immediately, and you can view history while it runs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Test long runs: loading one part at a time, seeking with the slider, and loading the full run on request."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

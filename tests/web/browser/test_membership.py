@@ -3,8 +3,6 @@
 Set WEB_UI_SCREENSHOTS to a directory to save a picture of each result.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

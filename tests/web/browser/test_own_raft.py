@@ -1,7 +1,5 @@
 """Test the editor where users write their own Raft, which raftsim then tests in the browser."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from playwright.async_api import Page, expect

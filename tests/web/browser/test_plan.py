@@ -1,7 +1,5 @@
 """Test a maintenance plan's report in a browser."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

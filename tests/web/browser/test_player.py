@@ -1,7 +1,5 @@
 """Test `raftsim ui` in a browser, using the paper's Figure 8 with its bug injected, and malicious files."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

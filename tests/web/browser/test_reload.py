@@ -1,7 +1,5 @@
 """The web UI's server keeps a running cluster's history, so it survives a reload and reaches other browsers."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

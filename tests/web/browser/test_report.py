@@ -1,7 +1,5 @@
 """Test a run's report in a browser, as its recipient would see it."""
 
-from __future__ import annotations
-
 import gzip
 import re
 from dataclasses import replace

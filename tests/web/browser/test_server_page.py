@@ -1,7 +1,5 @@
 """The page of a server at /ui/ shows the cluster, live, as text only."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Test the static site, served under a subpath by a plain web server."""
 
-from __future__ import annotations
-
 import gzip
 import subprocess
 import sys

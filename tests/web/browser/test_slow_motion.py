@@ -1,7 +1,5 @@
 """Elections are shown in slow motion: of simulated and real servers, and of a recorded run."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test the guided tour from start to finish."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test the web UI with a simulated cluster: pausing, single-stepping, slow motion, and actions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

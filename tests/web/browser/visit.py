@@ -1,7 +1,5 @@
 """Opens pages and records their errors."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from urllib.parse import urlsplit
 

@@ -1,7 +1,5 @@
 """Code that modules generate at import is compiled once, and then taken from the archive."""
 
-from __future__ import annotations
-
 import builtins
 from types import CodeType
 

@@ -1,7 +1,5 @@
 """Test adding Pyodide to a site. The browser tests exercise the result."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

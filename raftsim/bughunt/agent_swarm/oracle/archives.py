@@ -1,7 +1,5 @@
 """Checks saved archives, and records the requests to restore them."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from hashlib import sha256
 from io import BytesIO

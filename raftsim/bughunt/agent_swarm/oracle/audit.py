@@ -1,7 +1,5 @@
 """Checks that every committed change was requested, was allowed, and happened only once."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final
 

@@ -1,7 +1,5 @@
 """When each server's messages reached each other server, which shows who was certainly reachable or silent."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """An HTTP client that checks every response, and never resends a request."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Checks what all HTTP responses have in common: errors, headers, and access control."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

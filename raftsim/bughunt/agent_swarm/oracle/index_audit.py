@@ -1,7 +1,5 @@
 """Checks that a history never issues an index of the history that it was recovered or restored from."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.agent_swarm.oracle.ledger import Ledger, Version

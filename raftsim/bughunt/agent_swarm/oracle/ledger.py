@@ -1,7 +1,5 @@
 """The committed log of one history, with the state after each entry."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator
 from dataclasses import dataclass

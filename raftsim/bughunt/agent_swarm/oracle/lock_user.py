@@ -1,7 +1,5 @@
 """A user that competes for a lock. The index of each acquisition is its fencing token."""
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The membership changes that the operator has requested."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, field
 from math import inf

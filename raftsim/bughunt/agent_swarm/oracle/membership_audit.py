@@ -1,7 +1,5 @@
 """Compares each committed configuration with the operator's requests, and with who could reach whom at the time."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -3,8 +3,6 @@
 As in Nomad, a read returns the configuration that's in effect on the leader, which may not be committed yet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Final

@@ -1,7 +1,5 @@
 """Users that monitor the cluster or lack a valid token. `HttpApi` checks their responses."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from typing import Final

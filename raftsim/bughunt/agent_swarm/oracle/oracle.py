@@ -1,7 +1,5 @@
 """Runs the users of a simulated cluster of agents, and checks what they observe."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """A user in a second region, whose server forwards the user's writes to the cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from contextlib import suppress

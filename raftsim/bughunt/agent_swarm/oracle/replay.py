@@ -1,7 +1,5 @@
 """Computes the state that users should see after each log entry, or in an archive."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """An HTTP request and what came back."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field

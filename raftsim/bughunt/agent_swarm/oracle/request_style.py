@@ -1,7 +1,5 @@
 """The equivalent ways in which HTTP clients send the same request."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from io import BytesIO
 from random import Random

@@ -3,8 +3,6 @@
 docs/reference/trace-events.md states the checks that have no comment here.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final
 

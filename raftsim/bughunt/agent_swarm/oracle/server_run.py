@@ -1,7 +1,5 @@
 """What one server process has done, according to its events."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import deque
 from itertools import zip_longest

@@ -1,7 +1,5 @@
 """Checks what a server reports about itself and about the cluster's health."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.agent_swarm.oracle.http_checks import check_own_view

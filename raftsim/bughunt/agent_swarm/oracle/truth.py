@@ -1,7 +1,5 @@
 """What really happened in a run, and which states each request may therefore observe."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

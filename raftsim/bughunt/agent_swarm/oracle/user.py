@@ -1,7 +1,5 @@
 """What all simulated users have in common: their pace, their choice of servers, and their progress."""
 
-from __future__ import annotations
-
 import asyncio
 from abc import ABC, abstractmethod
 from contextlib import suppress

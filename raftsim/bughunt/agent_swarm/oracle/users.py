@@ -1,7 +1,5 @@
 """Generates and validates the JSON descriptions of users. `Habits` in user.py describes their keys."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import asdict
 from random import Random

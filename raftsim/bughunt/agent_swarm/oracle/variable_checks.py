@@ -1,7 +1,5 @@
 """Checks the results of reads and writes. A missing variable is {}, and an index is None if it wasn't reported."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import islice

@@ -1,7 +1,5 @@
 """Users that read and write a few shared variables, through the HTTP API or the asyncio client."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from abc import abstractmethod

@@ -1,7 +1,5 @@
 """Users that follow changes with the client's watch, with blocking queries, or with the event stream."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from abc import abstractmethod

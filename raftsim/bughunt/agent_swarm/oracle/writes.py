@@ -1,7 +1,5 @@
 """The changes that users have requested, and the rules for when a write is allowed."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from math import inf
 from typing import Final, Literal

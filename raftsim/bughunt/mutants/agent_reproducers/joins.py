@@ -1,7 +1,5 @@
 """Reproducers for bugs in how servers find and address each other."""
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Reproducers for bugs in forced recoveries, rebuilds, and backups."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Reproducers for bugs that need a slow link, disk, or DNS, or a failure that nothing reports."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The requests and checks that the agent tier's reproducers share."""
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

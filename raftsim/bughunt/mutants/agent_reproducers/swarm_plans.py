@@ -1,7 +1,5 @@
 """Reproducers that are short plans of the agent swarm, because they need its operator and its checks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from raftsim.base.tiers import AGENT

@@ -1,7 +1,5 @@
 """Reproducers for the autopilot mutants."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.swarm.autopilot_checks import QUORUM_MARGIN

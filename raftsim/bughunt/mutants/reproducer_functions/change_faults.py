@@ -1,7 +1,5 @@
 """Reproducers that inject the swarm's membership change faults (see swarm/change_faults.py)."""
 
-from __future__ import annotations
-
 from random import Random
 
 from raftsim.bughunt.swarm.change_faults import ChangeFaults

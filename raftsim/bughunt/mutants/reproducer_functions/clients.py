@@ -1,7 +1,5 @@
 """Reproducers for mutants that affect deletions and client sessions."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Shared reproducer steps: start a cluster with byte-level disks, write to it, and restart its servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from raftsim.bughunt.swarm.client_requests import put

@@ -3,8 +3,6 @@
 They control exactly which writes survive a crash, which is random in a scenario file.
 """
 
-from __future__ import annotations
-
 import errno
 from typing import Final
 

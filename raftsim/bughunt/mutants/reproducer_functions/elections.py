@@ -1,7 +1,5 @@
 """Reproducers for the election mutants."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Reproducers for the lock mutants."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.mutants.reproducer_functions.promises import checked_cluster

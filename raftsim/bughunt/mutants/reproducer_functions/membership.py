@@ -1,7 +1,5 @@
 """Reproducers for the membership change mutants."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.swarm.change_faults import remove_peer, start_change

@@ -1,7 +1,5 @@
 """Reproducers for mutants that break a promise to a client. No second client is needed to expose the harm."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.mutants.reproducer_functions.cluster_setup import write

@@ -1,7 +1,5 @@
 """A reproducer for bugs in handling data from an earlier cluster."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.final_repair import SERVICE, require
 from raftsim.server.requests import OK

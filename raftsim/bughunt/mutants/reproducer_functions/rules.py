@@ -1,7 +1,5 @@
 """Reproducers for the mutants that break one of Raft's rules. The rules report them before they do any harm."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.final_repair import converge, elected
 from raftsim.machine.autopilot_config import AutopilotConfig

@@ -1,7 +1,5 @@
 """Reproducers for the snapshot mutants."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from raftsim.bughunt.mutants.reproducer_functions.cluster_setup import (

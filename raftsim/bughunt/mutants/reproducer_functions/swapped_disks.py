@@ -1,7 +1,5 @@
 """A reproducer for the mutants that confuse a candidate's old disk with its replacement."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from raftsim.bughunt.mutants.reproducer_functions.cluster_setup import write

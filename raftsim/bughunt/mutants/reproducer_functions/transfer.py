@@ -1,7 +1,5 @@
 """Reproducers for the leadership transfer mutants."""
 
-from __future__ import annotations
-
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.final_repair import elected, require
 from raftsim.raft.roles import LEARNER

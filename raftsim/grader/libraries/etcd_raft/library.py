@@ -1,7 +1,5 @@
 """The catalog's entry for etcd-io/raft, and its known issues."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

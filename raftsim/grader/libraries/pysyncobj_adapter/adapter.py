@@ -1,7 +1,5 @@
 """Drive one PySyncObj server with raftsim's calls, and expose its state to the checkers."""
 
-from __future__ import annotations
-
 import json
 import sys
 from typing import Any, Final

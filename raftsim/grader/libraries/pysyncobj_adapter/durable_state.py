@@ -1,7 +1,5 @@
 """Save a server's files, and tell the checkers which term, vote, and log are in them."""
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Callable, Sequence
 from typing import Any, Final

@@ -3,8 +3,6 @@
 Every PySyncObj log starts with the same placeholder at index 1, so raftsim's indexes are one less than the library's.
 """
 
-from __future__ import annotations
-
 import json
 import pickle
 from functools import lru_cache

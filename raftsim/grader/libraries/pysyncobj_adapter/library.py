@@ -1,7 +1,5 @@
 """PySyncObj's catalog entry and known issues."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

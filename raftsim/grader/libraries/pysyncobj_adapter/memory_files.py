@@ -1,7 +1,5 @@
 """One server's files, held in memory, with the few operations that the library uses."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from io import BytesIO
 from typing import Self

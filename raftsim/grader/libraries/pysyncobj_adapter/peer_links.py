@@ -5,8 +5,6 @@ message carries a session number, which increases whenever either direction brea
 just as it can't read from a socket that it has closed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The application that uses the library: a replicated key-value store that reports to raftsim."""
 
-from __future__ import annotations
-
 import json
 import pickle
 from collections.abc import Callable

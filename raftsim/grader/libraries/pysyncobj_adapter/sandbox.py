@@ -1,7 +1,5 @@
 """Import PySyncObj, and redirect everything that it takes from the outside world to the running server."""
 
-from __future__ import annotations
-
 import logging
 import sys
 from dataclasses import dataclass

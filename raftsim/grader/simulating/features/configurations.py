@@ -1,7 +1,5 @@
 """Recognize the configurations in an implementation's log, and choose the changes that an operator asks for."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from random import Random
 from typing import Any, Final

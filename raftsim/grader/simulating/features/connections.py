@@ -5,8 +5,6 @@ holds up the later ones, and a lost message breaks the connection. The sender th
 on a stalled connection, whose messages still arrive, after the messages on its successor.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A host for an implementation that declares optional features."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Only the members of the committed configuration have to catch up. A removed serv
 campaign forever, so it's stopped, as an operator would do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final
 

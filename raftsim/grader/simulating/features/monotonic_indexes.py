@@ -4,8 +4,6 @@ This is optional, because an implementation can be safe without it. Traces recor
 commit index, so these checks read the server's state after each call.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from raftsim.check.all_checkers import Checkers

@@ -3,8 +3,6 @@
 This is optional, because needless elections only cost time.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any, Final
 

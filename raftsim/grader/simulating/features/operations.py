@@ -4,8 +4,6 @@ They're ordinary items in the plan, so the search for the shortest run can remov
 generator, and leave the rest of the plan unchanged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from random import Random

@@ -7,8 +7,6 @@ A step's templates can use these commands: `{program}`, `{members}`, `{status}`,
 `{unseal}`. `{restore}` is a description of how to recover from quorum loss.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from shlex import quote

@@ -1,7 +1,5 @@
 """One statement about the logs, with its confidence and evidence."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Check what a rule concluded from one incident against everything else that the logs show about its servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final

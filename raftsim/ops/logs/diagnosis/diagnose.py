@@ -1,7 +1,5 @@
 """Draw every conclusion that a set of logs supports."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from math import inf

@@ -4,8 +4,6 @@ The same error means different things for different operations. For example, `ca
 wrong address when a server listens, but an unreachable address or a lack of local ports when it connects.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """What the timeline rules return, and the helpers that they share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final

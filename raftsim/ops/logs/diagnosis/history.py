@@ -1,7 +1,5 @@
 """Answer questions about what each server in a cluster was doing, based on the events in its log."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect
 from collections import defaultdict

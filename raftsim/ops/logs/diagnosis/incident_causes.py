@@ -1,7 +1,5 @@
 """Explain each incident with the first rule that finds evidence. timeline_causes.toml has the wording."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from heapq import nsmallest

@@ -1,7 +1,5 @@
 """Write a scenario that reproduces a conclusion's cause."""
 
-from __future__ import annotations
-
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion
 from raftsim.ops.logs.diagnosis.wording import summary
 from raftsim.ops.logs.events import clock

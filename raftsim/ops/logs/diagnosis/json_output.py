@@ -1,7 +1,5 @@
 """Build the document that `raftsim explain -json` prints. Its keys are public."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

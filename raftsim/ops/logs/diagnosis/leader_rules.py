@@ -1,7 +1,5 @@
 """Rules that explain why a cluster lost its leader. Each one yields the evidence that it finds in an incident."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from math import inf

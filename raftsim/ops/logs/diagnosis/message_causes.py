@@ -4,8 +4,6 @@ A message is either a cause itself, or a symptom whose inner error may point to 
 errors that no catalog lists.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

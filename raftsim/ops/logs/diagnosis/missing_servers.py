@@ -4,8 +4,6 @@ Both ends of a broken link report each other, and an isolated server reports eve
 which server has the problem when it's compared with the other reports and with that server's own log.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace

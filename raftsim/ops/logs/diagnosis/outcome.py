@@ -1,7 +1,5 @@
 """Describe how an incident ended."""
 
-from __future__ import annotations
-
 from math import inf
 
 from raftsim.base.phrases import counted, plain_duration

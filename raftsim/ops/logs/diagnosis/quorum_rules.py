@@ -1,7 +1,5 @@
 """Rules that explain why a server can't find a leader. Each one yields the evidence that it finds in an incident."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass

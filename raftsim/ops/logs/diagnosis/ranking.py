@@ -1,7 +1,5 @@
 """Merge duplicate conclusions, attach symptoms to their causes, and sort the result."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from enum import IntEnum

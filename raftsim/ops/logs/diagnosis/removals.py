@@ -1,7 +1,5 @@
 """Find working servers that an operator removed. Removing a failed server is a repair, so that isn't reported."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion

@@ -1,7 +1,5 @@
 """Find servers that were stopped for good, or that came back without their data, their peers, or their address."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import Final

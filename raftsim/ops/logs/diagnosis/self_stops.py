@@ -1,7 +1,5 @@
 """Check whether a shutdown or a leadership transfer was requested, or whether the server's own error caused it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

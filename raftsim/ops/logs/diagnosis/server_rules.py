@@ -1,7 +1,5 @@
 """Rules for problems with a single server. Each one yields the evidence that it finds in an incident."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from math import inf
 from typing import Final

@@ -1,7 +1,5 @@
 """Weigh the evidence for a cause. A generic phrase is only a symptom until an independent line supports it."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

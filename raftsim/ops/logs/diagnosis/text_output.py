@@ -1,7 +1,5 @@
 """Format conclusions for a terminal: the conclusion, what to do, the evidence, and then the digest."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

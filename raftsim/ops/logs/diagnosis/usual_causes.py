@@ -1,7 +1,5 @@
 """List what usually causes a symptom, with a check for each cause. usual_causes.toml has the lists."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Fill in a cause's templates to describe a conclusion."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Mapping

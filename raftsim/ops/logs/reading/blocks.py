@@ -1,7 +1,5 @@
 """Split a file into blocks of records, with one record on each line whatever the file's format."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from io import BufferedReader

@@ -1,7 +1,5 @@
 """Join the lines of a message that spans several, such as a startup error or hclog's multi-line fields."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

@@ -1,7 +1,5 @@
 """Read CSV and TSV exports, with their columns in any order and with or without a header."""
 
-from __future__ import annotations
-
 import csv
 import json
 import re

@@ -1,7 +1,5 @@
 """Derive server names from paths. For example, `n1.log`, `n1.log.2.gz`, and `n1/logs/nomad.log` all refer to n1."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection

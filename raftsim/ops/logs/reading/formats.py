@@ -1,7 +1,5 @@
 """Recognize the text formats of Go's loggers, and split a message from its fields."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Extract log records from JSON documents: arrays, pretty-printed objects, and the responses of log search APIs."""
 
-from __future__ import annotations
-
 import json
 import re
 from codecs import getincrementaldecoder

@@ -1,7 +1,5 @@
 """Read JSON records: the structured logs of zap, hclog, and logrus, and the envelopes of log collectors."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping

@@ -4,8 +4,6 @@ A long run of similar lines collapses into its first lines and its last line, wh
 store fills up, runs get shorter and lines need less in common to be similar, so a new kind of error still finds room.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

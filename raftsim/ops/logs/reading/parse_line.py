@@ -1,7 +1,5 @@
 """Parse one record by peeling off its wrappers until only the logger's own line is left."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

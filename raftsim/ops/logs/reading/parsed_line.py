@@ -1,7 +1,5 @@
 """What a single record says about itself, before it's compared with other lines."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import Enum, auto
 

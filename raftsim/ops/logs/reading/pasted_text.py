@@ -1,7 +1,5 @@
 """Repair the line breaks of pasted logs, which may be wrapped, pretty-printed, or run together."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise

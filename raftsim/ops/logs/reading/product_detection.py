@@ -4,8 +4,6 @@ Many lines could come from any product, so evidence is collected for each *origi
 one file. The patterns are in each product's `logs.toml`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable

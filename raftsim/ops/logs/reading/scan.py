@@ -1,7 +1,5 @@
 """Parse the lines of a file that can matter, and give each one a time."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass

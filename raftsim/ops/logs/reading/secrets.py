@@ -1,7 +1,5 @@
 """Remove tokens, passwords, and keys from a line as soon as it's parsed, so that no output can contain them."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

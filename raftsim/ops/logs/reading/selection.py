@@ -4,8 +4,6 @@ Most lines differ only in numbers and IDs. Without those, a large log has few di
 be searched for keywords only once.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect
 from collections import Counter, defaultdict

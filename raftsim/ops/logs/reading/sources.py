@@ -3,8 +3,6 @@
 Formats are recognized by their contents, so names don't matter. Archives are read as streams and never extracted.
 """
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import lzma

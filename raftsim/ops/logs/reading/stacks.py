@@ -1,7 +1,5 @@
 """Summarize the stack trace that follows a Go panic or fatal error."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """Parse the timestamps of loggers, wrappers, and exports."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Remove the prefixes that journald, syslog, Docker, Kubernetes, grep, and Markdown add, nested in any order."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

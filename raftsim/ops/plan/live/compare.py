@@ -1,7 +1,5 @@
 """Compares what a rehearsal measured with the prediction and with the runbook's stated effects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from raftsim.ops.plan.live.results import Difference, Expected, Measurement, Observation

@@ -1,7 +1,5 @@
 """Gives a new local cluster the model's non-voters, leader, and dead servers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

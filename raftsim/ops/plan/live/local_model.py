@@ -5,8 +5,6 @@ Instead, it generates the same runbook from a copy of the model that describes t
 none of the model's addresses, and only those of its IDs and names that are plain words.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace

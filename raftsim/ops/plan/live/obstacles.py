@@ -1,7 +1,5 @@
 """Decides whether the installed product can stand in for the modeled cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Extracts the predictions that a rehearsal can measure from a plan's assessment."""
 
-from __future__ import annotations
-
 from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.cluster_state import ClusterState
 from raftsim.ops.plan.forecast import forecast_plan

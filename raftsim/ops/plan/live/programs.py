@@ -1,7 +1,5 @@
 """Finds the programs that a rehearsal runs: the product's server and its CLI."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Rehearses a plan on local servers, one step at a time."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

@@ -1,7 +1,5 @@
 """The data that a rehearsal returns: what it measured, and how that differs from the prediction."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final, Literal
 

@@ -1,7 +1,5 @@
 """Carries out runbook steps on the local servers, the way an operator would."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from typing import Final

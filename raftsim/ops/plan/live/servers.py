@@ -1,7 +1,5 @@
 """Operates and observes the local servers of a rehearsal, using their names in the plan."""
 
-from __future__ import annotations
-
 import json
 import signal
 import time

@@ -1,7 +1,5 @@
 """Runs a runbook's command line in an environment that points only at local servers."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import subprocess

@@ -1,7 +1,5 @@
 """A client that writes throughout a rehearsal and measures write downtime."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager

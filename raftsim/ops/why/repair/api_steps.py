@@ -1,7 +1,5 @@
 """The steps that send a request. Each command has -address, because NOMAD_ADDR may be the broken server."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

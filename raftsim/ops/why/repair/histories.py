@@ -1,7 +1,5 @@
 """Compares the servers' logs, to choose the history to keep and to decide whether it can elect a leader."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

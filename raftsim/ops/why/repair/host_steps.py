@@ -1,7 +1,5 @@
 """The steps that act on processes and disks. Only a local cluster's steps have commands."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Lists every server that a repair may involve. Unlike a roster, the list spans all histories."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto

@@ -3,8 +3,6 @@
 Such a server still has its data, but only until it stops. So the servers are rebuilt one at a time from the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

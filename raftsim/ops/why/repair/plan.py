@@ -1,7 +1,5 @@
 """Defines `Repair`, the steps for a whole cluster, and divides them among the findings."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Final

@@ -4,8 +4,6 @@ A step that can lose writes needs proof that no other step can work. While a dis
 server back, and a forced recovery is at most a fallback.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import permutations

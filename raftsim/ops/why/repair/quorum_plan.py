@@ -4,8 +4,6 @@ A timeout is no evidence that a quorum is lost for good, because a server may on
 recovery is only forced if the disks show that no server could win an election, even if all of them were running.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """No output of `explain` contains a secret from a log, and the details of an error survive."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

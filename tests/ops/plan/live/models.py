@@ -1,7 +1,5 @@
 """Models and installed products for the tests of `raftsim plan -on`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

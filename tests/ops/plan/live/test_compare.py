@@ -1,7 +1,5 @@
 """Which differences from the prediction are treated as worse, and how they affect the exit code."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.cli.commands.plan_rehearsal import exit_code

@@ -1,7 +1,5 @@
 """The runbook of the local servers is the model's runbook, without the model's addresses or any shell syntax."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

@@ -1,7 +1,5 @@
 """When a plan can't be rehearsed."""
 
-from __future__ import annotations
-
 import pytest
 
 from raftsim.ops.plan.live.obstacles import obstacle

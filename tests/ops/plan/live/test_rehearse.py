@@ -1,7 +1,5 @@
 """`raftsim plan -on`, on raftsim's own servers and on the real products."""
 
-from __future__ import annotations
-
 import json
 import signal
 import socket

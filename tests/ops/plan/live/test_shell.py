@@ -1,7 +1,5 @@
 """The environment that a runbook's commands run in."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

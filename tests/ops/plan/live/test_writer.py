@@ -1,7 +1,5 @@
 """How write downtime is measured."""
 
-from __future__ import annotations
-
 import time
 from threading import Event
 

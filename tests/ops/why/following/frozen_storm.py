@@ -1,7 +1,5 @@
 """Stops a run of the agent swarm at the end of a short storm, with its faults active and its procedure unfinished."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 from inspect import getgeneratorlocals

@@ -4,8 +4,6 @@ A local cluster has fewer faults than a simulated one, so each action becomes th
 After the plan, the operator may also make a mistake that only a local cluster's diagnosis can see.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

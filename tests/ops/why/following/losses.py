@@ -1,7 +1,5 @@
 """Checks destructive steps and surviving writes against the simulator's disks and its record of committed entries."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Runs `raftsim why` and follows its repair, until the cluster is healthy."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Protocol
 

@@ -1,7 +1,5 @@
 """Runs raftsim's commands against simulated agents, by replacing their connections and clocks."""
 
-from __future__ import annotations
-
 import io
 import shlex
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ Commands run through the real CLI. A step without a command is read from its tex
 The operator knows which servers should exist, checks each condition truthfully, and accepts any announced loss.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Follow the printed advice on local clusters."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

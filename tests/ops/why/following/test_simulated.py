@@ -1,7 +1,5 @@
 """Follow the printed advice on simulated agents."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import replace
