@@ -16,7 +16,6 @@ from raftsim.replicated.extremes import extreme_advice, require_termination
 from raftsim.replicated.methods import Method, method_of
 from raftsim.replicated.schema import methods_of
 from raftsim.testing.derived_names import rule_name
-from raftsim.testing.hypothesis_versions import HAS_ALPHABETS
 from raftsim.testing.machine_factory import factory_for
 
 _CHOICES: Final = st.sampled_from(range(256))
@@ -68,10 +67,8 @@ def _arguments(draw: st.DrawFn, name: str) -> dict[str, Any]:
 
 def any_value(info: types.StrType | types.IntType | types.FloatType) -> st.SearchStrategy[Any]:
     if isinstance(info, types.StrType):
-        if info.pattern and HAS_ALPHABETS:
-            return st.from_regex(info.pattern, alphabet=st.characters(codec="utf-8"))
         if info.pattern:
-            return st.from_regex(info.pattern).filter(_is_encodable)
+            return st.from_regex(info.pattern, alphabet=st.characters(codec="utf-8"))
         return st.text(_ENCODABLE, min_size=info.min_length or 0, max_size=info.max_length)
     low, high = number_range(info)
     return st.floats(low, high) if isinstance(info, types.FloatType) else st.integers(int(low), int(high))
@@ -81,7 +78,3 @@ def number_range(info: types.IntType | types.FloatType) -> tuple[float, float]:
     low, high = (info.gt if info.ge is None else info.ge), (info.lt if info.le is None else info.le)
     low = min(high or 0, 0) - LARGE if low is None else low
     return low, max(low, 0) + LARGE if high is None else high
-
-
-def _is_encodable(text: str) -> bool:
-    return not any("\ud800" <= character <= "\udfff" for character in text)

@@ -44,15 +44,13 @@ def rule_functions(machine: RuleBasedStateMachine) -> list[Function]:
 
 def run_invariants(machine: Any) -> None:
     """Run the invariants whose preconditions hold, as Hypothesis does after a step. Requires `observe_rules`."""
-    for invariant in machine.invariants() if callable(machine.invariants) else machine.invariants:
-        conditions = getattr(invariant, "preconditions", None) or [getattr(invariant, "precondition", None)]
-        if all(condition(machine) for condition in conditions if condition is not None):
+    for invariant in machine.invariants:
+        if all(condition(machine) for condition in invariant.preconditions):
             invariant.function(machine)
 
 
 def _rules_and_invariants(machine: Any) -> list[Any]:
-    groups = machine.rules, machine.invariants  # These are methods in older versions of Hypothesis.
-    return [rule for group in groups for rule in (group() if callable(group) else group)]
+    return [*machine.rules, *machine.invariants]
 
 
 def observe_rules(machine: RuleBasedStateMachine, around: Around) -> bool:

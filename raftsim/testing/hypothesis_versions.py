@@ -1,53 +1,31 @@
-"""The differences between versions of Hypothesis, and its private names other than those in `hypothesis_rules.py`.
+"""The version of Hypothesis that raftsim requires, and its private names other than those in `hypothesis_rules.py`.
 
-If a name is missing, a test loses a feature but still runs, and its evidence has a note from `lost_feature`.
+If a later version lacks a private name, a test loses a feature but still runs, and its evidence has a note from
+`lost_feature`.
 """
 
 from collections.abc import Callable
-from contextlib import suppress
-from pkgutil import resolve_name
+from importlib import import_module
 from typing import Any, Final
 
-import hypothesis.strategies
-from hypothesis.errors import HypothesisException, InvalidArgument
+import hypothesis
+from hypothesis.errors import HypothesisException
 
-from raftsim.base.signatures import signature_of
+MINIMUM: Final = (6, 187)
 
-MINIMUM: Final = (6, 46)  # Older versions import `sre_constants`, which Python 3.15 removed.
-# Older versions only select characters by category, and can't limit those that match a pattern.
-HAS_ALPHABETS: Final = "alphabet" in signature_of(hypothesis.strategies.from_regex).parameters
+# Only the `testing` extra depends on Hypothesis, so pip doesn't upgrade a copy that was installed separately.
+if hypothesis.__version_info__ < MINIMUM:
+    raise ImportError(
+        f"raftsim's property tests require Hypothesis {'.'.join(map(str, MINIMUM))} or later, but "
+        f"{hypothesis.__version__} is installed. Upgrade the hypothesis package."
+    )
 
-
-def require_minimum() -> None:
-    """Raise ImportError if Hypothesis is too old for `ClusterStateMachine`."""
-    if hypothesis.__version_info__ < MINIMUM:
-        minimum = ".".join(map(str, MINIMUM))
-        raise ImportError(
-            f"ClusterStateMachine requires Hypothesis {minimum} or later, but {hypothesis.__version__} is installed. "
-            "Upgrade the hypothesis package."
-        )
+_PROVIDERS: Final = import_module("hypothesis.internal.conjecture.providers").AVAILABLE_PROVIDERS
+_PROVIDERS["raftsim"] = _PROVIDERS["hypothesis"]  # This is the documented way to register a backend.
 
 
 def lost_feature(consequence: str) -> str:
     return f"with Hypothesis {hypothesis.__version__}, {consequence}"
-
-
-def _optional(name: str) -> Any:
-    try:
-        return resolve_name(name)
-    except AttributeError, ImportError:
-        return None
-
-
-def _register_backend() -> bool:
-    providers = _optional("hypothesis.internal.conjecture.providers:AVAILABLE_PROVIDERS")
-    if not isinstance(providers, dict) or "hypothesis" not in providers:
-        return False
-    providers["raftsim"] = providers["hypothesis"]
-    return True
-
-
-HAS_INDEPENDENT_EXAMPLES: Final = _register_backend()
 
 
 def independent_examples(inherited: hypothesis.settings) -> dict[str, Any]:
@@ -56,27 +34,17 @@ def independent_examples(inherited: hypothesis.settings) -> dict[str, Any]:
     With its default backend, Hypothesis makes most examples by changing one value in an earlier example, so they repeat
     nearly the same simulation. It doesn't do that with a backend that's registered under another name.
     """
-    return {"backend": "raftsim"} if HAS_INDEPENDENT_EXAMPLES and inherited.backend == "hypothesis" else {}
+    return {"backend": "raftsim"} if inherited.backend == "hypothesis" else {}
 
 
 def has_custom_profile() -> bool:
     """Return whether the user has loaded a profile. Hypothesis itself loads "ci" on a CI server."""
-    built_in = []
-    for name in ("default", "ci"):
-        with suppress(InvalidArgument):
-            built_in.append(hypothesis.settings.get_profile(name))
-    return hypothesis.settings.default not in built_in
+    return hypothesis.settings.default not in map(hypothesis.settings.get_profile, ("default", "ci"))
 
 
 def in_example() -> bool:
     """Return whether Hypothesis is running an example."""
-    if hasattr(hypothesis, "currently_in_test_context"):
-        return hypothesis.currently_in_test_context()
-    try:  # The strategies also work with Hypothesis 5.
-        hypothesis.control.current_build_context()
-    except InvalidArgument:
-        return False
-    return True
+    return hypothesis.currently_in_test_context()
 
 
 def is_shrunk_example() -> bool:
@@ -88,7 +56,7 @@ def is_shrunk_example() -> bool:
 
 def after_example(function: Callable[[], None]) -> bool:
     """Call `function` when the current example ends, and return whether that's possible."""
-    if cleanup := _optional("hypothesis.control:cleanup"):
+    if cleanup := getattr(hypothesis.control, "cleanup", None):
         cleanup(function)
     return cleanup is not None
 

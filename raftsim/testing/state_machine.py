@@ -44,14 +44,12 @@ from raftsim.testing.hypothesis_rules import (
     rule_functions,
 )
 from raftsim.testing.hypothesis_versions import (
-    HAS_INDEPENDENT_EXAMPLES,
     has_custom_profile,
     in_example,
     independent_examples,
     is_failure,
     is_shrunk_example,
     lost_feature,
-    require_minimum,
 )
 from raftsim.testing.plain_storms import generate_plain_storm
 from raftsim.testing.replica_invariants import require_not_false, watch_replicas
@@ -162,7 +160,6 @@ class ClusterStateMachine(RuleBasedStateMachine):
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
-        require_minimum()
         cls.__annotations__ = annotations_of(cls)  # Hypothesis reads every attribute, which would evaluate them.
         if cls.derive_calls:
             from raftsim.testing.derived_rules import add_derived_rules  # noqa: PLC0415 - imports msgspec
@@ -454,8 +451,6 @@ def _skipped_hooks(test: type[ClusterStateMachine]) -> list[str]:
 
 
 def _lost_features(test: ClusterStateMachine) -> Iterator[str]:
-    if not HAS_INDEPENDENT_EXAMPLES:
-        yield lost_feature("many examples are variations of earlier ones")
     if not CAN_RECOGNIZE_RULES:
         yield lost_feature("misspelled settings and hooks aren't detected")
     if not test._observes_rules:

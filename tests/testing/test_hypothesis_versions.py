@@ -1,4 +1,4 @@
-"""Property tests work with the oldest Hypothesis that we declare, and with one that has renamed a private name."""
+"""Property tests reject an old Hypothesis, and work with one that has renamed a private name."""
 
 import os
 import re
@@ -11,7 +11,6 @@ from pathlib import Path
 import hypothesis
 import pytest
 
-from raftsim.testing import ClusterStateMachine
 from raftsim.testing.hypothesis_versions import MINIMUM
 
 ROOT = Path(__file__).parents[2]
@@ -22,11 +21,6 @@ MINIMUM_TEXT = ".".join(map(str, MINIMUM))
 def packages(tmp_path):
     """A directory whose Hypothesis replaces the installed one in `run_properties`."""
     return tmp_path / "packages"
-
-
-def install(version, packages):
-    pip = [uv, "pip"] if (uv := shutil.which("uv")) else [sys.executable, "-m", "pip"]
-    subprocess.run([*pip, "install", "-q", "--target", packages, f"hypothesis=={version}"], check=True)
 
 
 def run_properties(packages, *options):
@@ -50,47 +44,21 @@ def test_minimum_is_declared():
     assert f"Hypothesis {MINIMUM_TEXT} or later" in (ROOT / "docs/reference/test-fixtures.md").read_text()
 
 
-def test_older_version_gets_a_clear_error(monkeypatch):
-    monkeypatch.setattr(hypothesis, "__version_info__", (6, 4, 3))
-    monkeypatch.setattr(hypothesis, "__version__", "6.4.3")
-    with pytest.raises(ImportError, match=rf"Hypothesis {MINIMUM_TEXT} or later, but 6\.4\.3"):
-        type("Plain", (ClusterStateMachine,), {})
-
-
-@pytest.mark.downloads
-@pytest.mark.parametrize("version", [f"{MINIMUM_TEXT}.0", "6.122.7"])  # The second registers its backends elsewhere.
-def test_old_version(packages, version):
-    install(version, packages)
-    output = run_properties(packages, "test_mine.py")
-    assert "4 passed" in output
-    assert f"note: with Hypothesis {version}, many examples are variations" in output
-
-
-@pytest.mark.downloads
-def test_strategies_work_below_the_minimum(packages):
-    install("5.0.1", packages)
-    program = """
-from hypothesis import given, settings
-from raftsim.testing import clusters, faults
-
-@settings(max_examples=2, deadline=None)
-@given(clusters(), faults(3))
-def check(cluster, steps):
-    for step in steps:
-        cluster.fault(step)
-    cluster.repair()
-
-check()
+@pytest.mark.parametrize("name", ["ClusterStateMachine", "clusters"])
+def test_older_version_gets_a_clear_error(name):
+    program = f"""
+import hypothesis
+hypothesis.__version_info__, hypothesis.__version__ = (6, 4, 3), "6.4.3"
+from raftsim.testing import {name}
 """
-    environment = os.environ | {"PYTHONPATH": str(packages)}
-    subprocess.run([sys.executable, "-c", program], cwd=packages.parent, env=environment, check=True)
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
+    assert f"Hypothesis {MINIMUM_TEXT} or later, but 6.4.3 is installed" in done.stderr
 
 
-@pytest.mark.integration
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("name", "note"),
     [
-        ("AVAILABLE_PROVIDERS", "many examples are variations"),
         ("INVARIANT_MARKER", "misspelled settings and hooks aren't detected"),
         ("_initialize_rules_to_run", "your rules are counted as built-in"),
         ("cleanup", "nothing is counted"),
