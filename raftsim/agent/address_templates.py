@@ -24,6 +24,7 @@ from raftsim.base.system import SIOCGIFADDR, SIOCGIFFLAGS
 from raftsim.network.addresses import LOOPBACK
 
 MAX_TEMPLATE_CHARS: Final = 4096
+MAX_PATTERN_CHARS: Final = 256  # `re` parses groups recursively.
 _TEMPLATE: Final = re.compile(r"\{\{(.*?)\}\}", re.DOTALL)
 _CALL: Final = re.compile(r"""\s*(\w+)((?:\s+(?:"[^"]*"|`[^`]*`|[0-9]{1,9}))*)\s*""")
 # This address is reserved for documentation (RFC 5737). Connecting a UDP socket to it doesn't send any packets.
@@ -142,9 +143,11 @@ def _has_flags(interface: Interface, required: str) -> bool:
 
 
 def _matches(pattern: str, text: str) -> bool:
+    if len(pattern) > MAX_PATTERN_CHARS:
+        raise LimitExceeded(f"a regular expression can have at most {MAX_PATTERN_CHARS} characters")
     try:
         return re.search(pattern, text) is not None
-    except (re.error, OverflowError, RecursionError) as error:
+    except (re.error, OverflowError) as error:
         raise ValueError(f"invalid regular expression {quoted(pattern)}: {error}") from None
 
 

@@ -39,7 +39,7 @@ def independent_examples(inherited: hypothesis.settings) -> dict[str, Any]:
 
 def has_custom_profile() -> bool:
     """Return whether the user has loaded a profile. Hypothesis itself loads "ci" on a CI server."""
-    return hypothesis.settings.default not in map(hypothesis.settings.get_profile, ("default", "ci"))
+    return hypothesis.settings.default not in [hypothesis.settings.get_profile(name) for name in ("default", "ci")]
 
 
 def in_example() -> bool:

@@ -62,6 +62,8 @@ def test_private_address(monkeypatch: pytest.MonkeyPatch) -> None:
         ('{{ GetAllInterfaces | sort "size" | attr "address" }}', "unsupported template"),
         ('{{ GetAllInterfaces | include "network" "ten" | attr "address" }}', "'ten'"),
         ('{{ GetAllInterfaces | include "name" "(" | attr "address" }}', r"invalid regular expression '\('"),
+        ('{{ GetAllInterfaces | include "name" "' + "(" * 256 + '" | attr "address" }}', "invalid regular expression"),
+        ('{{ GetAllInterfaces | include "name" "' + "(" * 2000 + '" | attr "address" }}', "at most 256 characters"),
         ('{{ GetAllInterfaces | include "name" "^none0$" | attr "address" }}', "no interface"),
         ('{{ GetInterfaceIP "lo }}', "unsupported template"),
         ("{{", "malformed template"),

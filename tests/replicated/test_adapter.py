@@ -22,6 +22,7 @@ from msgspec import Meta
 from raftsim.machine import InvalidRequest, run_to_completion
 from raftsim.replicated import Call, Replicated, command
 from raftsim.replicated.methods import MAX_RESULT_BYTES
+from raftsim.replicated.snapshot_format import LENGTH_BYTES, WHOLE
 from raftsim.replicated.values import codec_of
 from tests.replicated.banks import Bank, Declined
 
@@ -160,6 +161,27 @@ def test_a_deep_value_is_only_saved_if_it_can_be_restored():
     assert saved(restored(state, saved(state))) == saved(state)
     with pytest.raises(ValueError, match="levels deep"):
         saved(box(Tree, trees[-1]))
+
+
+def test_nested_tuples_are_only_saved_if_they_can_be_restored():
+    tuples = [0]
+    for _ in range(151):
+        tuples.append((tuples[-1],))
+    state = box(Any, tuples[150])
+    assert restored(state, saved(state)).value == tuples[150]
+    with pytest.raises(ValueError, match="nested more than 150 levels"):
+        saved(box(Any, tuples[151]))
+
+
+@pytest.mark.parametrize("depth", [2000, 500_000])
+def test_a_deep_record_is_refused_with_the_limit(depth):
+    def framed(value):
+        record = b"\x92" + bytes([WHOLE]) + value
+        return len(record).to_bytes(LENGTH_BYTES) + record
+
+    state = box(Any, None)
+    with pytest.raises(ValueError, match="nested more than 1024 levels"):
+        restored(state, saved(state).replace(framed(b"\xc0"), framed(b"\x91" * depth + b"\xc0")))
 
 
 def test_equal_states_have_equal_snapshots():

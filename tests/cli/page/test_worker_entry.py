@@ -10,6 +10,8 @@ import pytest
 
 from raftsim.cli.page.worker_entry import Searches
 from raftsim.web.static_site.live_cluster import LiveCluster
+from raftsim.web.static_site.python_archive import _imported_modules, _source
+from tests.interpreters import PYODIDE
 
 TEST = """
 import json
@@ -114,3 +116,18 @@ for name in _imported_modules():
 def test_modules_load_without_data_files() -> None:
     """The archive that a browser downloads contains only modules."""
     assert subprocess.check_output([sys.executable, "-c", LIST_DATA_FILES], text=True) == ""
+
+
+@pytest.mark.integration
+def test_modules_parse_in_pyodides_python(tmp_path):
+    """`ast.parse` accepts newer syntax even with a `feature_version`, so this uses ruff's parser."""
+    pytest.importorskip("ruff")
+    (too_new := tmp_path / "too_new.py").write_text("lazy import json\n")
+    sources = [source for name in _imported_modules() if (source := _source(name))]
+    target = f"--target-version=py{PYODIDE.replace('.', '')}"
+    options = ("--isolated", "--no-cache", target, "--select=E902", "--output-format=json")
+    done = subprocess.run(
+        [sys.executable, "-m", "ruff", "check", *options, too_new, *sources], capture_output=True, check=False
+    )
+    assert len(sources) > 100
+    assert {problem["filename"] for problem in json.loads(done.stdout)} == {str(too_new)}
