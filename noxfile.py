@@ -16,14 +16,13 @@ import nox
 
 nox.options.default_venv_backend = "uv|venv"
 
-PYTHONS = nox.project.python_versions(nox.project.load_toml("pyproject.toml"))
+(PYTHON,) = nox.project.python_versions(nox.project.load_toml("pyproject.toml"))
 PYODIDE_PYTHON = "3.14"  # the version that runs the simulator on a static site
 
 # Each of these markers has a session that runs its tests, even those that are also marked `integration` or `soak`.
 SPECIAL_NEEDS = "(browser or compiled or downloads or go or netns or products or tlc)"
 UTILITIES = ("curl", "fish", "ip", "less", "locales", "npm", "openssl", "strace", "systemd-analyze")
 SIMULATOR_TESTS = ("tests/raft", "tests/server", "tests/machine", "tests/check", "tests/sim")
-VIRTUAL_TIME_TESTS = ("tests/agent_sim", "tests/testing/virtual", "tests/test_pytest_virtual_time.py")
 
 # By default, each file runs in one worker, which is too slow for files with an hour of tests.
 SPLIT_FILES = "--dist=worksteal"
@@ -92,12 +91,6 @@ def clients(session: nox.Session) -> None:
     screens = ("first_screen", "live", "membership", "plan", "player", "report", "server_page")
     files = ("tests/acceptance/test_nomad_command.py", *(f"tests/web/browser/test_{name}.py" for name in screens))
     run_pytest(session, "-m", "browser or products", default_paths(*files))
-
-
-@merge_session(python=False)
-def newest(session: nox.Session) -> None:
-    """Test the protocol, live failover, and virtual time on the newest Python, without root."""
-    run_version_tests(session, PYTHONS[-1])
 
 
 # Before a release
@@ -201,9 +194,9 @@ def go(session: nox.Session) -> None:
 
 @release_session
 def downloads(session: nox.Session) -> None:
-    """Test the README's installation commands, PySyncObj, and determinism across Python versions."""
+    """Test the README's installation commands, PySyncObj, and determinism in Pyodide's Python."""
     install_project(session, "dev")
-    install_programs(session, *(f"python{version}" for version in (PYODIDE_PYTHON, *PYTHONS)))
+    install_programs(session, f"python{PYODIDE_PYTHON}")
     run_pytest(session, "-m", "downloads and not go")
 
 
@@ -218,13 +211,11 @@ def tlc(session: nox.Session) -> None:
 
 
 @release_session(python=False)
-@nox.parametrize("version", PYTHONS, ids=PYTHONS)
-def pythons(session: nox.Session, version: str) -> None:
-    """Run every unmarked test on the newest Python, and the version-sensitive ones on the others, without root."""
-    if version == PYTHONS[-1]:
-        run_unprivileged(session, version, "--suite=all", depth="default")
-    else:
-        run_version_tests(session, version)
+def unprivileged(session: nox.Session) -> None:
+    """Run every unmarked test without root, and with only a few programs on the PATH."""
+    (directory,) = install_programs(session, "curl", f"python{PYTHON}")
+    command = readme_test_command("--suite=all", *session.posargs)
+    run_tests(session, ".ci/run-unprivileged", f"{directory}/python3", command, depth="default")
 
 
 @release_session
@@ -307,19 +298,6 @@ def loopback_only() -> tuple[str, ...]:
     """Return a command prefix that runs a program as root in a new network namespace."""
     user_namespace = () if os.geteuid() == 0 else ("--map-root-user",)
     return ("unshare", *user_namespace, "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
-
-
-def run_version_tests(session: nox.Session, version: str) -> None:
-    live_tests = ("tests/network/test_live_server.py", "tests/acceptance/test_failover.py")
-    pickling = "tests/ops/plan/test_simulation.py"
-    tests = ("tests/raft", pickling, *live_tests, *VIRTUAL_TIME_TESTS)
-    run_unprivileged(session, version, "-m", "not soak and not tlc", *tests)
-
-
-def run_unprivileged(session: nox.Session, version: str, *arguments: str, depth: str = "ci") -> None:
-    (directory,) = install_programs(session, "curl", f"python{version}")
-    command = readme_test_command(*arguments, *session.posargs)
-    run_tests(session, ".ci/run-unprivileged", f"{directory}/python3", command, depth=depth)
 
 
 def readme_test_command(*arguments: str) -> str:
