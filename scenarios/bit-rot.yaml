@@ -17,7 +17,7 @@ steps:
   - until: {converged: true}
   - crash: follower
     as: rotten
-  - disk: {node: rotten, rot: 700}
+  - disk: {node: rotten, rot: 704}  # A multiple of 8 is never the padding between two records.
   - restart: rotten
     starts: false
 

@@ -1,6 +1,5 @@
 # A server comes back with an empty disk, so its votes and the entries that it acknowledged are gone. If it could vote
 # right away, a candidate that's missing an acknowledged write could win, and the write would be lost.
-# With the bug: raftsim run wiped-server -mutant=wiped-server-founds
 # With the bug: raftsim run wiped-server -mutant=wiped-server-votes
 name: wiped-server
 about: >

@@ -36,6 +36,7 @@ class Members:
     ) -> None:
         self.infos: dict[str, PeerInfo] = {}
         self.names: dict[str, str] = {}
+        self._seed = seed
         self._rng = Random(f"{seed}/ids")
         self._incarnations = Random(f"{seed}/incarnations")
         self._raft_protocol = raft_protocol
@@ -83,6 +84,10 @@ class Members:
         """Set the peer protocol version that a server advertises from now on."""
         info = self.infos[name] = replace(self.infos[name], peer_protocol=peer_protocol)
         return info
+
+    def first_incarnation(self, id: str) -> int:
+        """Return the incarnation of an initial server's first disk."""
+        return Random(f"{self._seed}/first disk/{id}").randrange(1, INCARNATIONS)
 
     def new_incarnation(self) -> int:
         """Generate the incarnation number for a new, empty disk."""

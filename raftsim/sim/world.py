@@ -1,12 +1,15 @@
 """Simulate a cluster of raftsim servers. Everything that's independent of the Raft implementation is in the base class.
 
 Server IDs are addresses in Raft protocol 2 and UUIDs in protocol 3, and `ids` maps names to IDs. A newly added server
-has an empty disk, and it isn't a member until a configuration includes it. When one of the initial servers is wiped,
-its new disk contains the initial configuration, and the other initial servers refuse to confirm it. If they can't, the
-server starts with an empty log instead, like an agent that has found a running cluster.
+has an empty disk, and it isn't a member until a configuration includes it.
+
+Discovery isn't simulated. The initial servers start as it leaves them: they've met, and the initial configuration lists
+their disks. A wiped server starts with an empty log, like an agent that has found a running cluster. Once no data is
+left, the initial servers bootstrap again.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from random import Random
 from typing import Final
 
@@ -61,8 +64,8 @@ class World(Simulation[Host]):
     - `down` lists the servers that shouldn't be started.
     - `held` returns the initial contents of a server's disk, given the server name and the initial configuration.
     - `links` overrides `network` for individual one-way links, keyed by (src, dst) server names.
-    - `founded=False` starts the initial servers with empty disks, to test a bootstrap. They can't elect a leader until
-      all of them have reached each other.
+    - `founded=False` starts from a bootstrap that a release before 0.5.0 left unfinished, whose configuration doesn't
+      list the disks. The initial servers can't elect a leader until all of them have reached each other.
     - `compared` checks the servers' results against a reference state machine that never restarts. A query is only
       checked if its server applied the latest command and hasn't restored a snapshot since.
     - `listener` creates a listener for state machine changes each time a server starts, given the server name.
@@ -119,7 +122,11 @@ class World(Simulation[Host]):
         self._timers: dict[tuple[str, float], float] = {}  # start times, keyed by server and deadline
         self._contacts = Contacts(self.hosts, self.network, super().submit, self.after)
         self.initial_names = self.names
-        self._genesis = initial(Server(info.id, info.address) for info in map(self._members.add, self.names))
+        self._has_founders = not founded
+        self._genesis = initial(
+            Server(info.id, info.address, self._members.first_incarnation(info.id) if founded else 0)
+            for info in map(self._members.add, self.names)
+        )
         self.cluster_id = new_cluster_id(self._genesis.servers, str(Random(f"{seed}/cluster ID").getrandbits(64)))
         self._history = History(self.cluster_id)
         self._wiped: set[str] = set()  # servers that haven't started since they lost their data
@@ -143,8 +150,8 @@ class World(Simulation[Host]):
         )
         self.running: Collection[str] = self._server_config.running  # `alive` in no order, without a scan of the hosts
         for name in self.names:
-            store = bootstrapped(self._genesis) if founded else self._new_store(name)
-            self._set_up(name, store if held is None else held(name, self._genesis))
+            store = self._first_store(name)
+            self._set_up(name, store if held is None else self._as_listed(name, held(name, self._genesis)))
         for (src, dst), model in (links or {}).items():
             self.network.baseline[self.ids[src], self.ids[dst]] = model
         self.network.models.update(self.network.baseline)
@@ -261,8 +268,8 @@ class World(Simulation[Host]):
         if any(other.info.address == host.info.address for other in self.hosts.values() if other.node is not None):
             host.halted = f"can't listen for peers on {host.info.address}: another server is using that address"
             return
-        if name in self._wiped and self._must_join(name):
-            host.wipe(Restored(incarnation=self._members.new_incarnation()))
+        if name in self._wiped:
+            self._discover(name)
         self._wiped.discard(name)
         super().start(name)
 
@@ -406,8 +413,28 @@ class World(Simulation[Host]):
         earlier.stop(member)
         return earlier
 
+    def _discover(self, name: str) -> None:
+        """Give a wiped server the disk contents that discovery would."""
+        host = self.hosts[name]
+        if self._must_join(name) if self._has_founders else host.is_foreign:
+            host.wipe(Restored(incarnation=self._members.new_incarnation()))
+        if not self._has_founders and name in self.initial_names and all(map(Host.is_empty, self.hosts.values())):
+            self._bootstrap_again()
+
+    def _bootstrap_again(self) -> None:
+        """Give the wiped initial servers the initial configuration. Agents that are up would still be in discovery."""
+        for name in self.initial_names:
+            host = self.hosts[name]
+            was_up = host.node is not None
+            if was_up:
+                host.crash()
+            host.wipe(self._first_store(name))
+            self._wiped.discard(name)
+            if was_up:
+                self.start(name)
+
     def _must_join(self, name: str) -> bool:
-        """Return whether a wiped server must start with an empty log rather than the initial configuration."""
+        """Return whether a wiped founder must start with an empty log, because no initial server would reject it."""
         members = [host for host in self.hosts.values() if host.name != name and not host.is_foreign]
         if not self._history.recoveries:
             initial_members = (host for host in members if host.name in self.initial_names)
@@ -415,8 +442,17 @@ class World(Simulation[Host]):
                 return False
         return any(host.has_term() for host in members)
 
+    def _first_store(self, name: str) -> Restored:
+        return self._new_store(name) if self._has_founders else self._as_listed(name, bootstrapped(self._genesis))
+
+    def _as_listed(self, name: str, store: Restored) -> Restored:
+        """Give a disk without an incarnation the one that its latest configuration lists."""
+        configs = [store.snapshot.config if store.snapshot else self._genesis]
+        configs += [entry.data for entry in store.entries if isinstance(entry.data, Config)]
+        return replace(store, incarnation=store.incarnation or configs[-1].incarnation(self._members.infos[name].id))
+
     def _new_store(self, name: str) -> Restored:
-        store = bootstrapped(self._genesis) if name in self.initial_names else Restored()
+        store = bootstrapped(self._genesis) if self._has_founders and name in self.initial_names else Restored()
         store.incarnation = self._members.new_incarnation()
         return store
 

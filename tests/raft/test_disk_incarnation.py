@@ -24,7 +24,7 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import LAGGING, NOT_A_VOTER, OK, REFUSED, TIMED_OUT, UNKNOWN, TransferLeadership
 from raftsim.sim.world import World
 from raftsim.storm.cluster_queries import converged, leading, members
-from raftsim.trace.events import MEMORY
+from raftsim.trace.events import MEMORY, Event
 from tests.ops.why.simulated import diagnosed
 from tests.raft.harness import Host, Time, command, log_of
 from tests.sim.scenes import change, changes, follower
@@ -46,6 +46,14 @@ def has_regained_vote(world: World, name: str) -> bool:
         return False
     given = leading(world).config.has_vote(world.ids[name], raft(world, name).bootstrap.incarnation)
     return given and converged(world)
+
+
+def test_default_cluster_lists_its_disks() -> None:
+    world = World(3, seed=1)
+    elected(world)
+    disks = {world.ids[name]: raft(world, name).bootstrap.incarnation for name in world.names}
+    assert {server.id: server.incarnation for server in leading(world).config.servers} == disks
+    assert len(set(disks.values()) - {0}) == 3
 
 
 @pytest.mark.parametrize("nodes", [1, 2, 3, 5])
@@ -170,8 +178,9 @@ def test_a_wiped_server_does_not_vote_while_the_others_have_no_quorum() -> None:
     heal_and_verify(world)
 
 
-def test_no_leader_after_majority_is_wiped() -> None:
-    world = World(3, seed=10)
+@pytest.mark.parametrize("founded", [True, False])
+def test_no_leader_after_majority_is_wiped(founded: bool) -> None:
+    world = World(3, seed=10, founded=founded)
     leader = elected(world)
     assert world.request(leader, put("key", "1")).kind == OK
     for name in ("n1", "n2"):
@@ -185,7 +194,7 @@ def test_no_leader_after_majority_is_wiped() -> None:
     world.restart("n3")
     world.run(20)
     assert world.leader() is None
-    assert raft(world, "n3").bootstrap.refused == {world.ids["n1"], world.ids["n2"]}
+    assert raft(world, "n3").bootstrap.refused == (set() if founded else {world.ids["n1"], world.ids["n2"]})
 
 
 def test_leader_without_check_quorum_survives_the_loss_of_a_majority() -> None:
@@ -220,14 +229,19 @@ def test_change_is_rolled_back_only_once_if_the_old_voters_also_need_a_lost_disk
     assert demotion.outcome.kind == UNKNOWN
 
 
-def test_wiping_every_server_creates_a_new_cluster() -> None:
-    world = World(3, seed=11, checkers=False)  # the checkers would take the two clusters for one
+@pytest.mark.parametrize("founded", [True, False])
+@pytest.mark.parametrize("groups", [[("n1", "n2", "n3")], [("n1",), ("n2",), ("n3",)]])
+def test_wiping_every_server_creates_a_new_cluster(founded: bool, groups: list[tuple[str, ...]]) -> None:
+    world = World(3, seed=11, founded=founded, checkers=False)  # the checkers would take the two clusters for one
     elected(world)
     for name in world.names:
-        world.wipe(name)
+        world.crash(name)
     world.run(1)  # messages that were on their way are lost
-    for name in world.names:
-        world.restart(name)
+    for group in groups:
+        for name in group:
+            world.wipe(name)
+        for name in group:
+            world.restart(name)
     world.run(5)
     assert world.leader() is not None
 
@@ -382,9 +396,10 @@ def test_leadership_is_not_transferred_to_a_wiped_server() -> None:
     assert world.leader() == leader
 
 
-def test_the_status_explains_a_lost_disk() -> None:
-    told: list[str] = []
-    world = World(3, seed=16, observers=[lambda event: told.append(event.node) if event.kind == MEMORY else None])
+@pytest.mark.parametrize("founded", [True, False])
+def test_the_status_explains_a_lost_disk(founded: bool) -> None:
+    events: list[Event] = []
+    world = World(3, seed=16, founded=founded, observers=[events.append])
     leader = elected(world)
     name = follower(world)
     world.wipe(name)
@@ -395,7 +410,7 @@ def test_the_status_explains_a_lost_disk() -> None:
     assert leaders is not None
     assert mine["why"]["memory"]["lost_since_met_by"] == sorted(set(world.ids.values()) - {world.ids[name]})
     assert world.ids[name] in leaders["why"]["cannot_lead"]
-    assert told == [name]
+    assert [event.node for event in events if event.kind == MEMORY] == ([] if founded else [name])
 
 
 def test_an_operator_may_remove_a_wiped_server() -> None:

@@ -44,6 +44,5 @@ REPRODUCERS = [
     ("two-operators", "two-changes", "configuration safety"),
     ("vote-survives-restart", "promise-before-sync", "durable before send"),
     ("vote-survives-restart", "vote-forgotten", "one vote per term"),
-    ("wiped-server", "wiped-server-founds", "leader completeness"),
     ("wiped-server", "wiped-server-votes", "leader completeness"),
 ]

@@ -31,7 +31,8 @@ def eventful(path: Path, *observers: Observer) -> str:
     disk = DiskModel(form=BYTES)
     with TraceWriter(str(path), header()) as trace:
         observers = (digest, trace, *observers)
-        world = World(3, seed=7, network=network, node_settings=limits, disk=disk, observers=observers)
+        # Only founders send a Hail, or learn from one that they've lost their disks.
+        world = World(3, seed=7, network=network, node_settings=limits, disk=disk, observers=observers, founded=False)
         for number in range(4):
             put(world, f"key{number}")
             world.submit(world.names[number % 3], Query(("get", "default", f"key{number}")))

@@ -8,6 +8,7 @@ from raftsim.bughunt.mutants.reproducer_functions.change_faults import (
 )
 from raftsim.bughunt.mutants.reproducer_functions.durability import sync_fails, torn_write
 from raftsim.bughunt.mutants.reproducer_functions.recovery import stale_data_returns
+from raftsim.bughunt.mutants.reproducer_functions.rules import founder_is_wiped
 from raftsim.bughunt.mutants.reproducer_functions.swapped_disks import both_disks_campaign
 from raftsim.raft import election, membership
 from raftsim.raft.config import Config
@@ -16,6 +17,7 @@ from raftsim.server import cluster_id, membership_planner
 from raftsim.server.membership_requests import MembershipRequests
 from raftsim.server.storage import log_recovery
 from raftsim.server.storage.segment import Image
+from raftsim.storm.raft_rules.rule import ELECTION_RULES
 
 # The citation shared by the wiped-server mutants.
 SOURCE = "Raft Figure 2 (persistent state); etcd#3504, braft#292, openraft#2002, nexus#3939"
@@ -77,17 +79,19 @@ def wiped_server_votes() -> None:
     replace(Config, "has_vote", lambda config, id, _: config.is_voter(id))
 
 
+@with_reproducer(founder_is_wiped)
 @mutant(
     "B44",
     "a wiped server bootstraps as if the cluster were new",
     source=SOURCE,
-    needs=("wipe", "partition"),
-    failed_check="leader completeness",
+    needs=("wipe",),
+    failed_check=ELECTION_RULES,
 )
 def wiped_server_founds() -> None:
     """A server with an empty disk assumes that the cluster is new, without checking with the other servers.
 
     It votes again in terms that it has already voted in, and for candidates that it would otherwise have rejected.
+    This only affects a cluster whose initial configuration doesn't list its disks.
     """
     edit(BootstrapState, "__init__", ("tuple(other for other in first_data.voters if other != id)", "()"))
 

@@ -119,7 +119,6 @@ class Coverage:
             events.DUPLICATE: lambda *_: self._count(DUPLICATED),
             events.FAULT: self._fault,
             events.HALT: lambda *_: self._count(HALTED),
-            events.MEMORY: lambda *_: self._count(LOST_DISK_DETECTED),
             events.OUTCOME: self._outcome,
             events.PAUSE: lambda *_: self._count(PAUSED),
             events.READ: self._read,
@@ -179,6 +178,7 @@ class Coverage:
         was_joint = before is not None and before.joint
         self._count(JOINT_ENTERED if config.joint else JOINT_LEFT, was_joint != config.joint)
         if before is not None:
+            self._count(LOST_DISK_DETECTED, any(before.is_voter(id) for id in config.returning))
             self._count(VOTE_RESTORED, any(config.is_voter(id) for id in before.returning))
 
     def _write(self, node: str, _: float, write: Any) -> None:

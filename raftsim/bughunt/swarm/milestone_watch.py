@@ -47,6 +47,7 @@ class MilestoneWatch:
         self._pending: tuple[int, Config] | None = None  # the latest change, until any server commits it
         self._successor: tuple[str, int] | None = None  # the latest transfer's target and term, until an election
         self._ids: dict[str, str] = {}  # by name
+        self._wiped: set[str] = set()  # servers that haven't heard from their cluster since they lost their disks
         self._on: dict[str, Callable[[_Server, Any], None]] = {
             events.COMMIT: self._commit,
             events.CONFIG: self._config,
@@ -74,6 +75,8 @@ class MilestoneWatch:
                 handler(server, event.subject)
         elif event.kind == events.START:
             self._start(_Server(event.node, event.subject))
+        elif event.kind == events.WIPE:
+            self._wiped.add(event.node)
 
     def _reach(self, milestone: str, server: _Server, happened: bool = True) -> None:
         if not happened:
@@ -96,6 +99,7 @@ class MilestoneWatch:
         self._reach(milestones.INTERRUPTED_INSTALL, server, server.receiving_in > 0)
 
     def _lost_disk(self, server: _Server, _: Any) -> None:
+        self._wiped.discard(server.name)
         self._reach(milestones.LOST_DISK, server)
 
     # Leadership
@@ -104,6 +108,8 @@ class MilestoneWatch:
         self._reach(milestones.CAMPAIGN, server, change.role == CANDIDATE)
         self._reach(milestones.STEP_DOWN, server, server.role == LEADER)
         self._reach(milestones.SHORT_TERM, server, server.awaits_first_commit)
+        if server.name in self._wiped and change.role == FOLLOWER and change.leader is not None:
+            self._lost_disk(server, change)
         server.role, server.term = change.role, change.term
         server.awaits_first_commit = change.role == LEADER
         if change.role == LEADER:

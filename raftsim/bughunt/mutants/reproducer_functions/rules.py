@@ -64,6 +64,14 @@ def follower_loses_entries(seed: int) -> None:
     world.run(1)
 
 
+def founder_is_wiped(seed: int) -> None:
+    """Wipe a server of a cluster whose initial configuration doesn't list its disks."""
+    world, _, follower, _ = _start(seed, founded=False)
+    world.wipe(follower)
+    world.restart(follower)
+    world.run(1)
+
+
 def chunk_is_lost(seed: int) -> None:
     """Lose a chunk in the middle of a snapshot."""
     node_settings = NodeSettings(snapshot_threshold_entries=10, trailing_entries=0, snapshot_chunk_bytes=20)
@@ -147,11 +155,19 @@ def _start(
     settings: Settings | None = None,
     node_settings: NodeSettings | None = None,
     network: NetworkModel | None = None,
+    *,
+    founded: bool = True,
 ) -> tuple[World, str, str, str]:
     """Start three servers whose rules are checked. Returns the simulation, the leader, and the followers."""
     rules = RaftRules()
     world = World(
-        3, seed=seed, settings=settings, node_settings=node_settings, network=network, raft_factory=rules.raft_factory
+        3,
+        seed=seed,
+        settings=settings,
+        node_settings=node_settings,
+        network=network,
+        founded=founded,
+        raft_factory=rules.raft_factory,
     )
     enforce_rules(world, rules, autopilot=node_settings is not None and node_settings.autopilot)
     rules.on_violation = world.violations.append  # ahead of any invariant
