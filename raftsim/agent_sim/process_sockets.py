@@ -10,7 +10,7 @@ from typing import Any
 from raftsim.agent_sim.tcp import ANY_IP, End, Interface
 from raftsim.network.addresses import has_name, join_address
 from raftsim.virtual.isolation import refusal
-from raftsim.virtual.sockets import Network, TcpSocket
+from raftsim.virtual.sockets import Address, Network, TcpSocket
 
 
 class TcpOption(IntEnum):
@@ -40,8 +40,8 @@ class ProcessSockets(Network):
             raise refusal(f"a blocking lookup of {ip}", "it would stall the process's event loop")
         return ip
 
-    def name(self, ip: str) -> str:
-        return ip
+    def name(self, address: Address) -> str:
+        return address[0]
 
     def close(self) -> None:
         """Close the ports and connections, as the kernel does when a process exits."""

@@ -66,12 +66,16 @@ class MachineLayers:
         report_to(machine, watches)
         self.acl = WithAcl(self.autopilot, watches)
         if listener is not None:
-            self.acl.listen(listener)
-        if isinstance(listener, Events):
-            listener.last_change = self._last_change
+            self.listen(listener)
         versioned: Machine = OldProtocolMachine(self.acl, self.locks, peer_protocol) if is_old else self.acl
         configs = self.autopilot if self.is_standard else None
         self.continuity = WithContinuity(versioned, lease_keeping(machine), watches, configs=configs)
+
+    def listen(self, listener: Listener) -> None:
+        """Report the layers' changes to `listener`. The wrapped state machine reports its own."""
+        self.acl.listen(listener)
+        if isinstance(listener, Events):
+            listener.last_change = self._last_change
 
     def _last_change(self) -> int:
         """Return the index of the latest change to a token, a policy, or the default state machine's variables."""

@@ -61,16 +61,24 @@ class Network:
     """The simulated network, as seen by the program.
 
     `servers` maps IP addresses to the names of simulated servers. Connections to any other remote host are rejected.
-    `rng` decides how much of the received data each read returns.
+    `rng` decides how much of the received data each read returns. `routes` has the servers' ports that are
+    somewhere else, such as on localhost.
     """
 
     local_ip = _LOCAL  # the source address of outgoing connections
 
-    def __init__(self, connections: Connections, servers: Mapping[str, str], rng: Random) -> None:
+    def __init__(
+        self,
+        connections: Connections,
+        servers: Mapping[str, str],
+        rng: Random,
+        routes: Mapping[Address, str] | None = None,
+    ) -> None:
         self.connections = connections
         self.rng = rng
         self.open: WeakValueDictionary[int, TcpSocket] = WeakValueDictionary(_expired)  # keyed by file descriptor
         self._servers = servers
+        self._routes = {} if routes is None else routes
         self._port = _FIRST_PORT
         self._file = _FIRST_FD
 
@@ -94,16 +102,16 @@ class Network:
         name = host.decode() if isinstance(host, bytes) else host
         if name in _LOCAL_NAMES:
             return _LOCAL
-        if name in self._servers:
+        if name in self._servers or any(name == host for host, _ in self._routes):
             return str(name)
         raise outside_simulation(
             f"{name} is outside the simulation: a program in virtual time can only reach the simulated servers "
             f"({', '.join(self._servers)}) and its own servers on localhost"
         )
 
-    def name(self, ip: str) -> str:
-        """Return the name of the host that has this IP address."""
-        return self._servers.get(ip, CLIENT)
+    def name(self, address: Address) -> str:
+        """Return the name of the host that has this address."""
+        return self._routes.get(address) or self._servers.get(address[0], CLIENT)
 
     def getaddrinfo(self, host: str | bytes | None, port: str | int | None, *_: Any, **__: Any) -> list[Any]:
         """Resolve an address, like `socket.getaddrinfo`."""
@@ -180,7 +188,7 @@ class TcpSocket(SocketWithoutFile):
         host = self._network.resolve(address[0])
         port = address[1] or self._network.free_port()
         self._open_port(host, port)  # This fails if the port is in use.
-        self._network.connections.stop_listening(self._network.name(host), port)
+        self._network.connections.stop_listening(self._network.name((host, port)), port)
         self._address = host, port
 
     def listen(self, _: int = 0) -> None:
@@ -189,7 +197,7 @@ class TcpSocket(SocketWithoutFile):
             self._is_listening = True
 
     def _open_port(self, host: str, port: int) -> None:
-        self._network.connections.listen(self._network.name(host), port, self._queue_connection)
+        self._network.connections.listen(self._network.name((host, port)), port, self._queue_connection)
 
     def accept(self) -> tuple[socket.socket, Address]:
         if self._file in _expired:
@@ -205,7 +213,7 @@ class TcpSocket(SocketWithoutFile):
         self._peer = self._network.resolve(address[0]), address[1]
         self._address = self._network.local_ip, self._network.free_port()
         self._is_connecting = True
-        host = self._network.name(self._peer[0])
+        host = self._network.name(self._peer)
         self._end = self._network.connections.connect(CLIENT, host, self._peer[1], self._on_connected)
         self._end.receiver = self
         self._wait(lambda: not self._is_connecting, errno.EINPROGRESS)
@@ -296,7 +304,7 @@ class TcpSocket(SocketWithoutFile):
         """Close the socket's port or connection, but keep its file descriptor."""
         if self._is_listening:
             self._is_listening = False
-            self._network.connections.stop_listening(self._network.name(self._address[0]), self._address[1])
+            self._network.connections.stop_listening(self._network.name(self._address), self._address[1])
         for sock in self._accepted:
             sock.close()
         self._accepted.clear()

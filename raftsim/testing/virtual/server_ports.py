@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from raftsim.http.http_server import HttpServer
+from raftsim.network.addresses import endpoint
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.inbound_connection import Listener
 from raftsim.network.limits import RpcLimits
@@ -13,7 +14,7 @@ from raftsim.network.wire.cluster_key import NO_KEY
 from raftsim.network.wire.handshake import Hello
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.scenario.simulated.agent_telemetry import AgentTelemetry
-from raftsim.scenario.simulated.sim_agent import NO_PEERS, Serving, SimAgent
+from raftsim.scenario.simulated.sim_agent import NO_PEERS, Inputs, Serving, SimAcl, SimAgent
 from raftsim.server.change_events import Events
 from raftsim.server.node_view import NodeView
 from raftsim.server.peer_messages import PeerInfo
@@ -21,12 +22,21 @@ from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
 from raftsim.testing.deletions import Deletions, buffered_deletions
-from raftsim.trace.events import CRASH, FAULT, START, Event
+from raftsim.trace.events import CRASH, FAULT, RUNTIME_EVENTS, SERVER_EVENTS, START, Event
 from raftsim.virtual.event_loop import VirtualLoop
 
 HTTP_PORT: Final = 24646
 RPC_PORT: Final = 24647
 _LOGGER: Final = logging.getLogger("raftsim.network")
+
+
+def server_ips(count: int) -> dict[str, str]:
+    """Return the IP addresses of the first `count` servers, by their default names."""
+    return {f"n{number}": _ip(number) for number in range(1, count + 1)}
+
+
+def _ip(number: int) -> str:
+    return f"127.0.1.{number}"
 
 
 class _StoppedClock:
@@ -41,12 +51,19 @@ class _StoppedClock:
 class ServerPorts:
     """Opens each server's ports when it starts, and aborts its connections when it goes down.
 
-    `ips` maps each possible server's name to its IP address. `servers_by_ip` has the servers that exist so far.
+    `ips` maps server names to IP addresses, and any other server gets one from its position. `servers_by_ip` has the
+    servers that exist so far, and `routes` has their addresses in the Raft configuration. With `acl`, requests need
+    tokens. The servers' requests go to `inputs`, which is the world by default.
     """
 
-    def __init__(self, ips: Mapping[str, str]) -> None:
+    def __init__(self, ips: Mapping[str, str], *, acl: bool = False, inputs: Inputs | None = None) -> None:
         self._ips = ips
+        self._acl = acl
+        self._inputs = inputs
         self.servers_by_ip: dict[str, str] = {}
+        self.routes: dict[tuple[str, int], str] = {}
+        self._is_serving = False
+        self._is_listener = True  # whether the world calls `start_incarnation`
         self._telemetry: dict[str, AgentTelemetry] = {}
         self._open: dict[str, tuple[HttpServer, Listener]] = {}
         self._now_s = 0.0
@@ -55,9 +72,20 @@ class ServerPorts:
         self._loop: VirtualLoop
 
     def serve(self, world: World, loop: VirtualLoop) -> None:
-        """Start serving `world`, which must use this object's methods in its `observers` and `listener`."""
+        """Start serving `world`.
+
+        If it doesn't use this object's methods in its `observers` and `listener`, then the servers' metrics and event
+        streams start now.
+        """
         self._world = world
         self._loop = loop
+        self._is_serving = True
+        if self.observe not in world.listeners[START]:
+            self._is_listener = False
+            for kind in (*SERVER_EVENTS, *RUNTIME_EVENTS):
+                world.listeners[kind].append(self.observe)
+        for name in world.names:
+            self._add_incarnation(name)
         needed = {START, CRASH}.union(*(telemetry.logged for telemetry in self._telemetry.values()))
         for kind, observers in world.listeners.items():
             if kind not in needed and self.observe in observers:  # Only the checkers get some kinds.
@@ -68,9 +96,21 @@ class ServerPorts:
 
     def start_incarnation(self, name: str) -> Events:
         """Start a new incarnation of a server."""
-        self.servers_by_ip[self._ips[name]] = name
         telemetry = self._telemetry[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
         return telemetry.events
+
+    def _add_incarnation(self, name: str) -> None:
+        self.servers_by_ip[self._ip_of(name)] = name
+        self.routes[endpoint(self._world.hosts[name].info.address)] = name
+        if not self._is_listener:
+            self.start_incarnation(name)
+
+    def _ip_of(self, name: str) -> str:
+        return self._ips.get(name) or _ip(self._world.names.index(name) + 1)
+
+    def url(self, name: str) -> str:
+        """Return the URL of a server's HTTP API."""
+        return f"http://{self._ip_of(name)}:{HTTP_PORT}"
 
     def deletions(self, name: str, indexes: range) -> Deletions:
         """Return the deletions that this server's event stream would report."""
@@ -83,9 +123,10 @@ class ServerPorts:
         self._now_s = event.time
         if event.kind != FAULT and event.node in self._telemetry:  # A server has none when it first starts.
             self._telemetry[event.node].observe(event.kind, event.subject)
-        if event.kind == CRASH:
+        if event.kind == CRASH and self._is_serving:
             self._loop.call_soon(self._abort, event.node)
-        elif event.kind == START and event.time > 0:
+        elif event.kind == START and self._is_serving:
+            self._add_incarnation(event.node)
             self._loop.call_soon(self._start, event.node)
 
     def observe_all(self) -> None:
@@ -99,17 +140,21 @@ class ServerPorts:
 
     async def _listen(self, name: str) -> None:
         host = self._world.hosts[name]
-        if host.node is None:
+        if host.node is None or name in self._open:  # A server can restart twice before this loop runs.
             return
-        ip = self._ips[name]
-        serving = Serving((ip, HTTP_PORT), self._telemetry, self._world, self.observe_all)
-        agent = SimAgent(self._world, name, serving=serving)
+        events = self._telemetry[name].events
+        if not self._is_listener and host.try_listen(events):
+            host.node.layers.listen(events)
+            events.replaced()  # It has missed the changes so far.
+        ip = self._ip_of(name)
+        serving = Serving((ip, HTTP_PORT), self._telemetry, self._inputs or self._world, self.observe_all)
+        agent = SimAgent(self._world, name, SimAcl() if self._acl else None, serving)
         http = HttpServer(agent, ip, HTTP_PORT, bursts=False, cpu_clock=_StoppedClock())
         port = RpcPort(
             Hello(agent.cluster_id, host.node.info),
             RpcLimits(),
             ConnectionWarnings(_LOGGER, self._loop.time),
-            f"http://{ip}:{HTTP_PORT}",
+            self.url(name),
             tls=None,
             key=NO_KEY,
             check_identity=lambda _, __, done: done(NO_PEERS),
@@ -121,10 +166,11 @@ class ServerPorts:
         rpc = Listener(port)
         self._open[name] = http, rpc
         await http.start()
-        await rpc.start(ip, RPC_PORT)
+        await rpc.start(*endpoint(host.info.address))
 
     def close(self) -> None:
         """Close all ports and connections."""
+        self._is_serving = False
         for name in list(self._open):
             self._abort(name)
 
