@@ -14,6 +14,15 @@ def links_between_groups(names: Collection[str], groups: Iterable[Collection[str
     return set(permutations(names, 2)) - together
 
 
+def with_unlisted(
+    groups: Sequence[tuple[str, ...]], names: Iterable[str], *, isolated: bool = False
+) -> list[tuple[str, ...]]:
+    """Return the groups, plus one for all the servers that they don't list, or one for each if they're `isolated`."""
+    unlisted = tuple(name for name in names if not any(name in group for group in groups))
+    added = [(name,) for name in unlisted] if isolated else [unlisted]
+    return [group for group in (*groups, *added) if group]
+
+
 def links_around(group: Collection[str], names: Collection[str]) -> LinkSet:
     """Return all links between a group and the other servers."""
     return {(src, dst) for src, dst in permutations(names, 2) if (src in group) != (dst in group)}

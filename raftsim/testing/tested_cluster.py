@@ -55,6 +55,7 @@ class TestedCluster(Cluster):
         """Run a step like `fault`, and return whether it was possible."""
         verb = next((key for key in step if key in VERBS), next(iter(step), ""))
         options = {key: value for key, value in step.items() if key != verb}
+        outer, self._context.skips_ineffective_steps = self._context.skips_ineffective_steps, True
         try:
             with self._recorder.marking_generated(self._is_generated(step)):
                 self._execute(verb, step.get(verb), options)
@@ -62,6 +63,8 @@ class TestedCluster(Cluster):
             if end.verdict not in (INVALID, VACUOUS):
                 raise
             return False
+        finally:
+            self._context.skips_ineffective_steps = outer
         return True
 
     def repair(self) -> None:

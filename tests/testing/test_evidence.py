@@ -81,7 +81,7 @@ CUT_POWER = {"disk": {"node": "leader", "cut_power": 10}}
         (lambda cluster: cluster.fault({"crash": "follower:3"}), r"crash follower:3 never took .*match any server"),
         (lambda cluster: cluster.clock({"node": "n1", "rate": 1}), r"clock n1 never took .*already runs at this rate"),
         (lambda cluster: (cluster.isolate("n1"), cluster.heal()), r"isolate n1 never took .*no messages were dropped"),
-        (lambda cluster: cluster.fault({"resume": "all"}), r"resume never took effect .*that is paused"),
+        (lambda cluster: cluster.fault({"resume": "all"}), r"resume never took effect .*no selected server is paused"),
         (lambda cluster: cluster.write("order", 100), r"write never succeeded .*invalid"),
         (lambda cluster: (cluster.value("a"), cluster.write("a:1", "b")), r"write never succeeded .*invalid"),
         (lambda cluster: cluster.write("a", "b", cas=999), r"command never succeeded .*check-and-set"),

@@ -68,7 +68,7 @@ class Isolate(Cut, ServerFault[CuttableLinks]):
     interrupts_service = True
 
     def links(self, names: Sequence[str], /) -> Collection[Link]:
-        return links_around([self.server], names)
+        return links_around([self.server], {self.server, *names})  # A client's host isn't among the names.
 
 
 @dataclass(frozen=True)

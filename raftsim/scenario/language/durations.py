@@ -9,7 +9,8 @@ SECONDS: Final = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0}
 _DECIMAL: Final = r"(\d+(?:\.\d+)?)"
 _SINGLE_UNIT: Final = re.compile(f"{_DECIMAL}({'|'.join(SECONDS)})")
 ELECTION_TIMEOUTS: Final = re.compile(f"{_DECIMAL}x")  # a multiple of the minimum election timeout
-PATTERNS: Final = (rf"\+?{DURATION_PATTERN}", ELECTION_TIMEOUTS.pattern)  # for the JSON Schema
+BARE_SECONDS: Final = re.compile(_DECIMAL)
+PATTERNS: Final = (rf"\+?{DURATION_PATTERN}", ELECTION_TIMEOUTS.pattern, BARE_SECONDS.pattern)  # for the JSON Schema
 
 
 def parse_seconds(text: str) -> float | None:

@@ -38,6 +38,7 @@ from raftsim.scenario.steps.inject_and_repair import (
 from raftsim.server.faults.message_match import KINDS
 
 MAX_COUNT: Final = 100_000
+_UNLISTED: Final = ("together", "isolated")
 
 
 _HOLD: Final = {
@@ -114,13 +115,16 @@ def _link(_block: Block, field: Field, names: Names) -> fault_actions.LinkStep:
     return fault_actions.LinkStep(src, dst, text=field.render(), changes=changed, cut=cut, clog_s=clog_s)
 
 
-def _partition(_block: Block, field: Field, names: Names) -> fault_actions.PartitionStep:
+def _partition(block: Block, field: Field, names: Names) -> fault_actions.PartitionStep:
+    isolates_unlisted = block.get("unlisted", lambda value: value.choice(_UNLISTED) == "isolated", default=False)
     if not field.is_sequence:
         return fault_actions.PartitionStep((), field.choice(SHAPES), field.word)
-    groups = tuple(names.selector_list(item) for item in field.items("'partition'"))
-    if len(groups) < 2:
-        raise field.problem(f"expected at least two groups, such as [[n1, n2], [n3]], got {field.show()}")
-    return fault_actions.PartitionStep(groups, "", field.render())
+    items = list(field.items("'partition'"))
+    if not items:
+        raise field.problem(f"expected at least one group, such as [n1, n2] or [[n1, n2], [n3]], got {field.show()}")
+    is_flat = not any(item.is_sequence or item.is_mapping for item in items)
+    groups = tuple(names.selector_list(group) for group in ([field] if is_flat else items))
+    return fault_actions.PartitionStep(groups, "", field.render(), isolates_unlisted)
 
 
 def _disk(block: Block, field: Field, names: Names) -> InjectFault | RepairFault:
@@ -206,9 +210,9 @@ class FaultSteps(StepMethods):
     def link(self, spec: dict[str, Any]) -> None:
         """Cut or clog links, or change their properties. Only one direction is affected."""
 
-    @step(_partition, one_of(enum_of(SHAPES), {"type": "array", "minItems": 2, "items": schemas.SELECTORS}))
-    def partition(self, shape: str | list[Any]) -> None:
-        """Partition the network by cutting the links between servers that don't share a group."""
+    @step(_partition, one_of(enum_of(SHAPES), {"type": "array", "minItems": 1, "items": schemas.SELECTORS}))
+    def partition(self, shape: str | list[Any], *, unlisted: Literal["together", "isolated"] = "together") -> None:
+        """Cut the links between servers that don't share a group. Those that aren't listed form one more group."""
 
     @step(_disk, {**object_with(_DISK, required=("node",)), "maxProperties": 2})
     def disk(self, spec: dict[str, Any], *, as_: str | None = None) -> Selected:

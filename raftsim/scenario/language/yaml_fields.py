@@ -15,7 +15,7 @@ from typing import Any
 from raftsim.agent.formats.yaml import yaml_scalar
 from raftsim.base.input.error_list import is_full
 from raftsim.base.quoting import MAX_MESSAGE_CHARS, one_line, quoted
-from raftsim.scenario.language.durations import ELECTION_TIMEOUTS, parse_seconds
+from raftsim.scenario.language.durations import BARE_SECONDS, ELECTION_TIMEOUTS, parse_seconds
 from raftsim.scenario.language.problems import FieldError, Problem, did_you_mean
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 
@@ -152,7 +152,7 @@ class Field:
     def duration_s(self) -> float:
         """Parse a duration such as `150ms` or `1m30s` into seconds.
 
-        `2x` means two election timeouts. A number without a unit is in seconds, and is only valid in Python.
+        `2x` means two election timeouts. A number without a unit is in seconds.
         """
         seconds = self._seconds()
         if not 0 < seconds <= MAX_DURATION_S:
@@ -163,14 +163,12 @@ class Field:
         if self.node.id != "scalar":
             raise self.problem(f"expected a duration such as 150ms or 5s, got {self.show()}")
         text = self.word
-        if str(self.node.tag).startswith(PYTHON_TAG):
-            # Add the unit, so that the value stays valid when a program's steps are saved to a file.
+        if str(self.node.tag).startswith(PYTHON_TAG) or BARE_SECONDS.fullmatch(text):
+            # Add the unit, so that the shrinker recognizes the value as a duration in a saved file.
             self.node.tag, self.node.value = "str", f"{Decimal(text):f}s"
             return float(text)
         if match := ELECTION_TIMEOUTS.fullmatch(text):
             return float(match[1]) * self.problems.election_s
-        if re.fullmatch(r"\d+(\.\d+)?", text):
-            raise self.problem(f"a duration needs a unit, such as 150ms or 5s, got {self.show()}")
         seconds = parse_seconds(text)
         if seconds is None:
             raise self.problem(f"expected a duration such as 150ms, got {self.show()}")

@@ -77,13 +77,6 @@ class Advisor:
         cause = f"{first_leader} was still the leader when the step started, but it can't reach a quorum"
         return _with_steps(cause, [self._until_leader(other_than=first_leader)])
 
-    def on_restart(self, running: Sequence[str]) -> str:
-        """Explain how to restart servers that are up."""
-        if self._syntax is not Syntax.PYTHON:
-            return "To restart a running server, use 'reboot'"
-        stop, start = (self._syntax.step(verb, list(running)) for verb in ("stop", "start"))
-        return f"To restart a running server, call {stop} and then {start}"
-
     def _on_clause(self, clause: Clause, *, waited: bool) -> str:
         view = self._view
         advice = self.on_quorum() if waited else self.on_quorum() or self.on_leader()

@@ -15,7 +15,7 @@ from raftsim.scenario.model.explicit_outcome import ExplicitOutcome
 from raftsim.scenario.model.membership import PeerChange
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import Reply, remove_peer, transfer_leadership
-from raftsim.scenario.model.selectors import ALL, Selector, named
+from raftsim.scenario.model.selectors import ALL, ANY, Selector, named
 from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
 from raftsim.scenario.steps.operator_actions import Operator, call_operator, current_membership
 from raftsim.scenario.steps.run_context import RunContext
@@ -41,7 +41,7 @@ class AttemptRequest:
     wait: bool = True
 
     async def execute(self, context: RunContext) -> None:
-        if self.wait:
+        if self.wait or self._has_no_server(context):
             await self.send(context)
             return
         name = context.find(self.via)[0]
@@ -49,6 +49,10 @@ class AttemptRequest:
         self._record(context, name, Outcome(UNKNOWN, reason=_NOT_WAITING))
 
     async def send(self, context: RunContext) -> Outcome:
+        if self._has_no_server(context):
+            outcome = Outcome(REFUSED, reason="no servers are running")
+            _report(context, self._label()[:_MAX_LABEL], outcome.kind, outcome.reason)
+            return finish_attempt(context, self.request, outcome)
         name = context.find(self.via)[0]
         ticket = context.submit(name, self.request)
         await context.wait(lambda _: ticket.outcome is not None, self.within_s)
@@ -57,6 +61,10 @@ class AttemptRequest:
         context.view()  # Raises InvariantBroken if an invariant was violated.
         outcome = ticket.outcome or Outcome(UNKNOWN, reason=f"no response within {self.within_s:g} s")
         return finish_attempt(context, self.request, self._record(context, name, outcome))
+
+    def _has_no_server(self, context: RunContext) -> bool:
+        """Return whether any server would do, but they're all down."""
+        return self.via is ANY and not any(map(context.target.is_up, context.target.names))
 
     def _record(self, context: RunContext, server: str, outcome: Outcome) -> Outcome:
         """Record and print an outcome, and return it with its value decoded."""

@@ -11,7 +11,7 @@ from raftsim.scenario.model.operator_calls import change_members
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, WriteVariable
-from raftsim.scenario.steps.advice import Advisor
+from raftsim.scenario.steps.graceful_stop import stop_server
 from raftsim.scenario.steps.put_and_get import PATH, Reads, describe_writes, numbered_writes
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS
@@ -108,14 +108,18 @@ class Restart:
     within_s: float
     starts: bool  # if False, the server must fail to start or exit soon after, because of its disk
     peer_protocol: int | None  # the peer protocol version to restart with, or None to keep the current version
+    stops_first: bool = False  # whether to stop the selected servers if they're all running
 
     async def execute(self, context: RunContext) -> None:
-        servers = context.find(
-            self.server,
-            where=lambda name: not context.target.is_up(name),
-            qualifier=" that is down",
-            advise=Advisor.on_restart,
-        )
+        selected = context.find(self.server)
+        if self.stops_first and all(map(context.target.is_up, selected)):
+            for name in selected:
+                await stop_server(context, name)
+        servers = tuple(name for name in selected if not context.target.is_up(name))
+        if not servers:
+            context.no_effect(f"restart {self.server.text}: no selected server is down")
+            context.announce("restart", self.server.text, selected)
+            return
         with context.fault_table.timer(None):
             if self.peer_protocol is None:
                 context.target.restart(*servers)

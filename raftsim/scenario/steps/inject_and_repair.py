@@ -42,10 +42,12 @@ class InjectFault:
         binding = context.bind(self.bind, servers)
         value = self.text or self.server.text
         has_variants = self.verb != self.kind.name or self.kind.requires_a_parameter  # then the verb says too little
-        for name in servers:
-            fault = self.kind(name, **self.values)
-            if problem := self._unmet_precondition(context, fault):
-                context.vacuous.append(f"{self.verb} {value}: {problem}")
+        faults = [self.kind(name, **self.values) for name in servers]
+        problems = [self._unmet_precondition(context, fault) for fault in faults]
+        report = context.no_effect if all(problems) else context.vacuous.append
+        for name, fault, problem in zip(servers, faults, problems, strict=True):
+            if problem:
+                report(f"{self.verb} {value}: {problem}")
                 continue
             try:
                 self._inject(context, fault, f"{self.verb} {self.text if has_variants else name}")
@@ -118,7 +120,10 @@ class Resume(ServerStep):
     verb = "resume"
 
     def find(self, context: RunContext) -> tuple[str, ...]:
-        return context.find(self.server, where=context.server_groups.paused.__contains__, qualifier=" that is paused")
+        running = context.find(self.server, where=context.target.is_up, qualifier=" that is up")
+        return context.affected(
+            f"resume {self.server.text}", running, context.server_groups.paused.__contains__, "paused"
+        )
 
     async def execute_on(self, context: RunContext, name: str) -> None:
         context.fault_table.repair(Pause, name)

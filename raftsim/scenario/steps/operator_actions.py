@@ -18,7 +18,7 @@ from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import Call, Reply, remove_peer, transfer_leadership
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import ProductFaults
-from raftsim.scenario.steps.fault_actions import stop_server, transfer_if_leader
+from raftsim.scenario.steps.graceful_stop import stop_server, transfer_if_leader
 from raftsim.scenario.steps.response_matching import expand_body, expand_references, format_reply, mismatch, value_at
 from raftsim.scenario.steps.run_context import Ended, RunContext, SavedState
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS

@@ -81,6 +81,7 @@ class RunContext:
         self.removal_count = 0
         self.unwanted: set[str] = set()  # removed servers that a real product may add back without being asked
         self.vacuous: list[str] = []  # messages about faults that had no effect
+        self.skips_ineffective_steps = False  # see `no_effect`
         self.holds: dict[str, Held] = {}
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
         self.snapshots: dict[str, SavedState] = {}
@@ -301,21 +302,42 @@ class RunContext:
         *,
         where: Callable[[str], bool] = lambda _: True,
         qualifier: str = "",
-        advise: Callable[[Advisor, tuple[str, ...]], str] = lambda *_: "",
     ) -> tuple[str, ...]:
         """Return the servers that currently match the selector and pass the `where` filter.
 
         `qualifier` describes the filter in messages. If no server matches, the run ends, because the step would test
-        nothing. `advise` returns the advice for when the filter rejects all the selected servers.
+        nothing.
         """
         view = self.view()
         selected = selector.find(view)
         servers = tuple(filter(where, selected))
         if not servers:
-            advice = advise(self.advisor(), selected) if selected else self.advisor().on_selector(selector)
+            advice = "" if selected else self.advisor().on_selector(selector)
             problem = f"'{selector.text}' doesn't match any server{qualifier}"
             raise Ended(INVALID, problem, state=view.describe(), advice=advice)
         return servers
+
+    def no_effect(self, problem: str) -> None:
+        """Report that a step can't change anything, such as killing a server that's down.
+
+        This makes the run vacuous. With `skips_ineffective_steps`, it ends the step as impossible instead.
+        """
+        if self.skips_ineffective_steps:
+            raise Ended(INVALID, problem)
+        self.vacuous.append(problem)
+
+    def affected(
+        self, step: str, selected: tuple[str, ...], is_in_state: Callable[[str], bool], state: str
+    ) -> tuple[str, ...]:
+        """Return the selected servers that are in the `state` that a step changes.
+
+        If there are none, this reports that the step has no effect, and returns all the selected servers.
+        """
+        if servers := tuple(filter(is_in_state, selected)):
+            return servers
+        problem = f"{selected[0]} is not {state}" if len(selected) == 1 else f"no selected server is {state}"
+        self.no_effect(f"{step}: {problem}")
+        return selected
 
     def joined(self, name: str) -> None:
         """Record that a server was added to the cluster."""

@@ -146,7 +146,7 @@ def test_messages_are_held_and_released(runner: InteractiveSteps, target: SimTar
 @pytest.mark.parametrize(
     ("step", "why"),
     [
-        ({"restart": "n1"}, "'n1' doesn't match any server that is down"),
+        ({"resume": "n1"}, "resume n1: n1 is not paused"),
         ({"heal": "all"}, "heal all: no server was isolated"),
         ({"crash": "n7"}, "unknown server 'n7'"),
         ({"run": "1s"}, "'run' can't be run manually"),

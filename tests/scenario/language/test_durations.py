@@ -32,7 +32,12 @@ def test_flag_durations_work_everywhere(text):
     assert re.search(DEFINITIONS["duration"]["pattern"], text)
 
 
-@pytest.mark.parametrize("text", ["5", "0.5", "-1s", "1d", "1m30", "1 s", "1m2x", "true"])
+@pytest.mark.parametrize("text", ["5", "0.5"])
+def test_number_is_in_seconds(text):
+    assert in_file(text) == scenario_of(f"run {text}").steps[-1].action.for_s == in_python(text) == float(text)
+
+
+@pytest.mark.parametrize("text", ["-5", "-1s", "1d", "1m30", "1 s", "1m2x", "true"])
 def test_invalid_durations_in_files(text):
     with pytest.raises(BadScenario):
         in_file(text)
@@ -47,7 +52,7 @@ def test_python_durations(value, seconds):
     assert in_python(value) == seconds
 
 
-@pytest.mark.parametrize("value", [0, -1, nan, inf, True, None, "5", timedelta(0), timedelta(-1), timedelta(hours=2)])
+@pytest.mark.parametrize("value", [0, -1, nan, inf, True, None, "5y", timedelta(0), timedelta(-1), timedelta(hours=2)])
 def test_invalid_python_durations(value):
     with pytest.raises(FieldError):
         in_python(value)

@@ -75,7 +75,7 @@ def test_line_without_a_verb_continues_its_step(typed: str, same: str) -> None:
     ("typed", "problem"),
     [
         ("crash leader; crsh n1", "-do:1:15: error: unknown step 'crsh' (did you mean 'crash'?)"),
-        ("run 2", "-do:1:1: error: a duration needs a unit"),
+        ("run 2y", "-do:1:1: error: expected a duration"),
         ("run {2s", '-do:1:1: error: expected a duration such as 150ms, got "{2s"'),
         ("run 1s; operator {put: /v1/var/a, send: .nan}", "-do:1:9: error: JSON can't represent the number .nan"),
         ("crash", "-do:1:1: error: expected a server (choose from: all, "),

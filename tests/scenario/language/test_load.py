@@ -67,7 +67,7 @@ BROKEN = {
     ],
     HEAD + "  - heal: n1\n": ["3:11: unknown value 'n1' (choose from: all)"],
     # durations
-    HEAD + "  - until: {leader: one}\n    within: 5\n": ["4:13: a duration needs a unit"],
+    HEAD + "  - until: {leader: one}\n    within: 0\n": ["4:13: must be greater than 0s"],
     HEAD + "  - run: 0s\n": ['3:10: must be greater than 0s and at most 60m, got "0s"'],
     HEAD + "  - run: soon\n": ['3:10: got "soon"'],
     # selectors and names
@@ -196,10 +196,10 @@ BROKEN = {
         "2:50: unknown value 'pause' (choose from: crash)",
     ],
     # settings
-    "name: x\nsettings: {leader_wat: 1s, max_append_entries: 0, commit_delay: 5}\nsteps:\n  - crash: n1\n": [
+    "name: x\nsettings: {leader_wat: 1s, max_append_entries: 0, commit_delay: 5y}\nsteps:\n  - crash: n1\n": [
         "2:12: unknown key 'leader_wat' in 'settings' (did you mean 'leader_wait'?)",
         "2:48: must be between 1 and 1099511627776, got 0",
-        "2:65: a duration needs a unit",
+        "2:65: expected a duration",
     ],
     "name: x\nsettings: {lease_reads: true}\nsteps:\n  - crash: n1\n": [
         "2:11: lease_reads can't be combined with fast_failover"
@@ -219,7 +219,7 @@ BROKEN = {
         f"3:11: 'link' requires exactly one of 'cut', 'clog', or a set of link properties {LINK}"
     ],
     HEAD + "  - link: {from: n1, cut: true}\n": ["3:11: missing required key 'to'"],
-    HEAD + "  - partition: [[n1, n2]]\n": ["3:16: got [[n1, n2]]"],
+    HEAD + "  - partition: []\n": ["3:16: expected at least one group"],
     HEAD + "  - disk: {node: n1, stal: 3s}\n": [
         f"3:11: 'disk' requires exactly one fault {DISK}, got {{node: n1, stal: 3s}}",
         "3:22: unknown key 'stal' in 'disk' (did you mean 'stall'?)",
@@ -231,9 +231,9 @@ BROKEN = {
     HEAD + "  - slow: {node: n1}\n": ["3:11: missing required key 'apply'"],
     HEAD + "  - get: 5\n": ["3:10: got 5"],
     # multiple errors, reported in file order
-    HEAD + "  - crash: ld\n  - run: 5\n  - kil: n1\nexpect: {node: nn, role: folower}\n": [
+    HEAD + "  - crash: ld\n  - run: 5y\n  - kil: n1\nexpect: {node: nn, role: folower}\n": [
         "3:12: unknown server 'ld' (choose from: ",
-        "4:10: a duration needs a unit",
+        "4:10: expected a duration",
         "5:5: unknown step 'kil' (did you mean 'crash'?)",
         "6:16: unknown server 'nn' (choose from: ",
         "6:26: unknown value 'folower' (did you mean 'follower'?)",

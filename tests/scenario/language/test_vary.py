@@ -41,7 +41,7 @@ def test_vary_values_are_deterministic_per_seed() -> None:
     ("change", "problem"),
     [
         (("$loss", "$los"), "7:17: error: 'los' isn't defined in 'vary' (did you mean 'loss'?)"),
-        (("choose: [1s, 2s]", "choose: [1s, 2]"), "11:10: error: a duration needs a unit"),
+        (("choose: [1s, 2s]", "choose: [1s, 2y]"), "11:10: error: expected a duration"),
         (("[0, 5%]", "[5%, 0]"), "3:19: error: the minimum must not exceed the maximum, got [5%, 0]"),
         (
             ("[0, 5%]", "[1ms, 5%]"),

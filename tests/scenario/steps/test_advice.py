@@ -55,7 +55,6 @@ def test_following_the_advice_passes(setup, step, cause):
         ("crash n2 n3; check leader none", ""),
         ("crash leader; put 5 acked 0", ""),
         ("wipe n1 n2; until leader one", "Quorum is lost because 2 of 3 voters are down"),
-        ("restart leader", "To restart a running server, use 'reboot'"),
         ("crash n3; leave n3", "Use 'remove n3' instead"),
     ],
 )
@@ -74,7 +73,5 @@ def test_python_advice():
     cluster = Cluster.simulated(seed=1)
     with pytest.raises(Ended, match=re.escape('Add until({"leader": "one"}) first')):
         cluster.crash("leader")
-    with pytest.raises(Ended, match=re.escape('call stop("n2") and then start("n2")')):
-        cluster.restart("n2")
     with pytest.raises(Ended, match='add within="20s"'):
         cluster.until({"term": 90})

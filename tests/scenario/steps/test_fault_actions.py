@@ -137,7 +137,12 @@ def test_fault_takes_effect_on_live_servers(name: str, tmp_path: Path, capsys: p
         (HEARTBEATS + "  - deliver: h\n", "deliver h: no messages were held"),
         ("  - link: {from: n1, to: n2, cut: true}\n  - heal: all\n  - run: 1s\n", "no messages were dropped"),
         ("  - link: {from: n1, to: n1, delay: 5ms}\n  - run: 1s\n", "no messages were affected"),
-        ("  - partition: [[n1, n2, n3], [n3]]\n  - run: 1s\n", "no messages were dropped"),
+        ("  - partition: [[n1, n2, n3], [n3]]\n  - run: 1s\n", "every server can still reach all the others"),
+        ("  - partition: [all]\n", "every server can still reach all the others"),
+        ("  - resume: n1\n", "resume n1: n1 is not paused"),
+        ("  - crash: n1\n  - stop: n1\n", "stop n1: n1 is not running"),
+        ("  - start: n1\n", "no selected server is down"),
+        ("  - restart: all\n", "no selected server is down"),
         ("  - isolate: n1\n  - run: 2s\n  - partition: [[n1], [n2, n3]]\n  - run: 1s\n", "were already cut"),
         ("  - disk: {node: follower:1, stall: forever}\n  - run: 1s\n", "the fault had no effect on"),
         (
