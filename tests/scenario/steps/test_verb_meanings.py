@@ -72,7 +72,7 @@ def test_number_is_a_duration_in_seconds():
 
 @pytest.mark.parametrize("verb", ["crash", "stop", "pause"])
 def test_generated_step_without_an_effect_is_skipped(verb):
-    cluster = ClusterStateMachine().cluster_for(seed=1, nodes=3)
+    cluster = ClusterStateMachine().cluster_for(seed=1, nodes=3, snapshot_threshold=3)
     cluster.wait_for_leader()
     assert not cluster.try_step({"restart": "all"})
     assert not cluster.try_step({"resume": "all"})
