@@ -61,6 +61,7 @@ POLLERR: Final = 8
 SIOCGIFADDR: Final = 0x8915 if IS_LINUX else 0xC0206921  # `ioctl` requests; see netdevice(7)
 SIOCGIFFLAGS: Final = 0x8913 if IS_LINUX else 0xC0206911
 _PR_SET_PDEATHSIG: Final = 1
+_PR_SET_CHILD_SUBREAPER: Final = 36
 _PARENT_POLL_S: Final = 0.1
 _MACOS_SAFE_FILE_LIMIT: Final = 10_240
 
@@ -235,6 +236,24 @@ def die_with_parent() -> bool:
     if not IS_WINDOWS:  # on Windows, the parent PID doesn't change when the parent exits
         Thread(target=_exit_with_parent, args=(os.getppid(),), daemon=True).start()
     return not IS_WINDOWS
+
+
+def adopt_orphans() -> None:
+    """On Linux, become the parent of every descendant whose own parent exits."""
+    if sys.platform == "linux":
+        import ctypes  # noqa: PLC0415 - only needed on Linux
+
+        ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+
+
+def children() -> list[int]:
+    """On Linux, return the PIDs of this process's children, including zombies. Elsewhere, return an empty list."""
+    found = []
+    for pid in _pids() if IS_LINUX else ():
+        with suppress(OSError, IndexError), open(f"/proc/{pid}/stat", "rb") as file:
+            if int(file.read().rpartition(b")")[2].split()[1]) == os.getpid():
+                found.append(pid)
+    return found
 
 
 def exec_with_parent(parent: int, command: Sequence[str]) -> None:

@@ -4,6 +4,7 @@ from dataclasses import fields
 
 import pytest
 
+from raftsim.base.supervised_command import MAX_OUTPUT_CHARS
 from raftsim.faults.partition_shapes import SHAPES
 from raftsim.http import go_values
 from raftsim.scenario.language import (
@@ -27,6 +28,7 @@ from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_settings import SETTINGS
 from raftsim.scenario.model import selectors
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, ScenarioCluster
+from raftsim.scenario.steps import exec_command
 from raftsim.scenario.steps.run_report import Report
 from raftsim.scenario.verdicts import EXIT_CODES, LABELS, WORST_FIRST
 from raftsim.server.faults.delays import Uniform
@@ -143,6 +145,8 @@ def test_limits() -> None:
     assert f"number of writes (1 to {read_basic_steps.MAX_WRITES})" in UNWRAPPED
     assert f"at most {read_basic_steps.MAX_CLIENTS} clients" in UNWRAPPED
     assert f"up to {read_conditions.MAX_CONDITIONS}." in UNWRAPPED
+    assert f"last {exec_command.MAX_OUTPUT_LINES} lines of its output" in UNWRAPPED
+    assert f"up to {MAX_OUTPUT_CHARS:,} characters" in UNWRAPPED
     assert "at most 64 characters" in UNWRAPPED
     assert read_scenario.NAME.fullmatch("a" * 64)
     assert not read_scenario.NAME.fullmatch("a" * 65)

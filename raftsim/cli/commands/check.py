@@ -16,6 +16,7 @@ from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.live.on_product import product_of
 from raftsim.scenario.load_by_name import bad_input, load_one, skip_reasons
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.steps.scenario_parts import runs_commands
 from raftsim.scenario.tiers import tier_problem
 
 
@@ -51,7 +52,7 @@ def check(*, file: tuple[str, ...], on: str) -> None:
         except BadScenario as error:
             problems += error.lines()
             continue
-        if reason := skip_reasons([name], on).get(name) if on else tier_problem(scenario):
+        if reason := _problem(name, scenario, on):
             problems.append(f"{scenario.file}: error: {reason}")
             continue
         count = len(scenario.steps)
@@ -62,6 +63,16 @@ def check(*, file: tuple[str, ...], on: str) -> None:
         raise bad_input(problems, "see 'raftsim guide scenario-language' for the syntax")
 
 
+def _problem(name: str, scenario: Scenario, on: str) -> str:
+    """Return why a valid scenario can't run on the product, or anywhere if there isn't one."""
+    if on:
+        return skip_reasons([name], on).get(name, "")
+    if not runs_commands(scenario):
+        return tier_problem(scenario)
+    keys = only_simulated(scenario)
+    return f"'exec' requires -live, which doesn't support {', '.join(keys)} (virtual time only)" if keys else ""
+
+
 def _show_valid(file: str, details: str) -> None:
     show(f"{escaped(file)}: {styled('ok', Style.GOOD)}, {details}", hanging=INDENT)
 
@@ -70,5 +81,7 @@ def _modes(scenario: Scenario, on: str) -> str:
     if on:
         caveat = "" if scenario.program is None else " (its steps are only checked when they run)"
         return f"runs on {product_of(on).name}{caveat}"
+    if runs_commands(scenario):
+        return "runs only with -live (uses exec)"
     keys = only_simulated(scenario)
     return f"runs only in virtual time (uses {', '.join(keys)})" if keys else "runs in virtual time or with -live"

@@ -7,7 +7,8 @@ from typing import Any, Final
 
 import click
 
-from raftsim.base.errors import BAD_INPUT, failing
+from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.base.quoting import escaped
 from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.arguments.scenario_arguments import program_of
@@ -22,6 +23,8 @@ from raftsim.products.registry import program_names
 from raftsim.scenario.live.on_product import impossible, on_product
 from raftsim.scenario.live.premises import skip_reason
 from raftsim.scenario.load_by_name import load_all
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.steps.scenario_parts import runs_commands
 
 MAX_RATIO: Final = 1.5  # the largest ratio of medians that still counts as a match
 INCONCLUSIVE: Final = 3
@@ -70,7 +73,7 @@ def fidelity(
     comparisons = []
     runs = runs or 30
     with Progress() as progress:
-        for scenario in load_all(file, live=True):
+        for scenario in _load(file):
             with failing(NotCompared, code=INCONCLUSIVE):
                 comparisons.append(compare(scenario, range(seed, seed + runs), slack, progress.show))
     if as_json:
@@ -79,6 +82,13 @@ def fidelity(
         headings = [heading for title in FIGURES.values() for heading in (title, "live", "ratio")]
         print(fitted_table([*map(_row, comparisons)], headings=[("Scenario", "Runs", *headings)]))
     return int(any(comparison.ratio("outage_s") > MAX_RATIO for comparison in comparisons))
+
+
+def _load(files: Sequence[str]) -> list[Scenario]:
+    scenarios = load_all(files, live=True)
+    for scenario in filter(runs_commands, scenarios):
+        raise Failure(f"{escaped(scenario.file)} has an 'exec' step, so it can't be simulated", code=BAD_INPUT)
+    return scenarios
 
 
 def _row(comparison: Comparison) -> tuple[str | Cell, ...]:
@@ -104,7 +114,7 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
     If a product can't run a scenario, a note below the table explains why.
     """
     programs = [program_of(product) for product in on]
-    scenarios = [on_product(scenario, program) for scenario in load_all(files, live=True) for program in programs]
+    scenarios = [on_product(scenario, program) for scenario in _load(files) for program in programs]
     rows = []
     documents = []
     notes = []

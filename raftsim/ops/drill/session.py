@@ -30,6 +30,7 @@ from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.steps.basic_actions import Run
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import PASS, VACUOUS
+from raftsim.scenario.steps.scenario_parts import runs_commands
 from raftsim.server.status_types import ServerStatus
 
 DRILLS: Final = ("lost-quorum", "remove-dead-peer", "leader-isolated")
@@ -78,6 +79,8 @@ def cut_before_repair(scenario: Scenario, warmup_s: float) -> Scenario:
     """
     if scenario.program is not None:
         raise NoDrill(f"{scenario.file} is a Python scenario, so its faults aren't known until it runs")
+    if runs_commands(scenario):
+        raise NoDrill(f"{scenario.file} has an 'exec' step, but drills don't run commands")
     verbs = [step.verb for step in scenario.steps]
     end = next((index for index, verb in enumerate(verbs) if verb in REPAIR_STEPS), len(verbs))
     faults = [index for index, verb in enumerate(verbs[:end]) if verb in FAULT_STEPS]

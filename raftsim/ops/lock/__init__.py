@@ -3,5 +3,4 @@
 - `locked_command.py` acquires, renews, and releases the lock.
 - `supervisor.py` is a separate process that runs the job and enforces the lease deadline.
 - `messages.py` has what those two processes send each other.
-- `job.py` finds, signals, and stops the job's processes.
 """

@@ -18,9 +18,9 @@ from raftsim.api_client.variable_lock import Lock
 from raftsim.base import system
 from raftsim.base.child_interpreter import python_command
 from raftsim.base.errors import Failure
+from raftsim.base.job import POLL_S, Job, forwarded_signals
 from raftsim.http.go_values import quote
 from raftsim.ops.lock import messages
-from raftsim.ops.lock.job import POLL_S, Job, forwarded_signals
 
 
 def run_locked(

@@ -12,8 +12,8 @@ from contextlib import suppress
 from multiprocessing.connection import Connection
 from typing import Final
 
+from raftsim.base.job import POLL_S, Job, forwarded_signals
 from raftsim.ops.lock import messages
-from raftsim.ops.lock.job import POLL_S, Job, forwarded_signals
 
 NOT_RENEWED: Final = "the lock wasn't renewed in time"
 

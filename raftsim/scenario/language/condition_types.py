@@ -46,6 +46,7 @@ class Condition(_Excluding, _Since, total=False):
     role: str | Sequence[str]
     converged: bool
     held: str | Mapping[str, int | str]
+    exited: str
     term: int | str
     committed: int | str
     commit: int | str

@@ -24,6 +24,7 @@ KEYS = {
     "role": one_or_list(enum_of(ROLES)),
     "converged": schemas.TRUE,
     "held": one_of(schemas.TEXT, {"type": "object", "additionalProperties": schemas.COMPARISON}),
+    "exited": schemas.NAME,
     **dict.fromkeys(NUMBERS, schemas.COMPARISON),
     **CLAUSE_KEYS,
 }
@@ -56,6 +57,7 @@ def condition(field: Field, names: Names, *, final: bool = False, unchanged: boo
             block.entries[key][0].note(f"{key!r} is only allowed in 'check' and 'expect'")
     server = block.get("node", names.stable_selector, None)
     clauses = [*_leader(block, names), *_role(block, server), *_converged(block), *_held(block, names)]
+    clauses += block.get("exited", lambda value: [model.Exited(names.command(value))], [])
     clauses += client_clauses(block, names)
     if "acked" in block and "client" not in block and not final:
         block.entries["acked"][0].note("'acked' requires 'client' in this step, to specify a client group")

@@ -14,6 +14,7 @@ from raftsim.scenario.language.catalog_steps import add_catalog_steps
 from raftsim.scenario.language.operator_shorthand import FILE_SHORTHAND
 from raftsim.scenario.language.problems import FieldError, did_you_mean
 from raftsim.scenario.language.read_basic_steps import BasicSteps
+from raftsim.scenario.language.read_command_steps import CommandSteps
 from raftsim.scenario.language.read_conditions import KEYS as CONDITION_KEYS
 from raftsim.scenario.language.read_fault_steps import FaultSteps
 from raftsim.scenario.language.read_operator_steps import OperatorSteps
@@ -30,7 +31,7 @@ def _repeat(block: Block, field: Field, names: Names) -> Repeat:
     return Repeat(field.integer(1, MAX_STEPS), block.require("steps", lambda value: steps(value, names), ()))
 
 
-class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps, AttemptSteps):
+class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps, AttemptSteps, CommandSteps):
     """All steps, exposed as methods of `Cluster`."""
 
     @step(_repeat, schemas.AMOUNT)

@@ -21,8 +21,10 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.products.programs import adapter_of
 from raftsim.raft.roles import LEADER
+from raftsim.scenario.language.read_scenario import scenario_directory
 from raftsim.scenario.live.live_api import STATUS_TIMEOUT_S, StatusReader, call
 from raftsim.scenario.live.live_clients import LiveClients
+from raftsim.scenario.live.live_commands import LiveCommands
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.on_product import slack_of
 from raftsim.scenario.live.premises import product_config
@@ -58,7 +60,8 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
             faults = LiveFaults(cluster, scenario, records_leadership=True)
             try:
                 cluster.start()
-                with closing(LiveTarget(cluster, faults, seed, slack)) as target:
+                home = scenario_directory(scenario.file)
+                with closing(LiveTarget(cluster, faults, seed, slack, command_directory=home)) as target:
                     yield target
             finally:
                 cluster.kill_all()
@@ -69,13 +72,21 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
 class LiveTarget:
     """Implements `Target` for a cluster that is already running.
 
-    The scenario time starts now, or at `started`, which is a value of `time.monotonic`.
+    The scenario time starts now, or at `started`, which is a value of `time.monotonic`. The target only runs the
+    commands of `exec` steps if it has a `command_directory`.
     """
 
     invariants = ()  # invariant checkers need every event, which live servers don't provide
 
     def __init__(
-        self, cluster: LocalCluster, faults: LiveFaults, seed: int, slack: float, started: float | None = None
+        self,
+        cluster: LocalCluster,
+        faults: LiveFaults,
+        seed: int,
+        slack: float,
+        started: float | None = None,
+        *,
+        command_directory: Path | None = None,
     ) -> None:
         program = cluster.plan.spec.program
         self.slack = slack * slack_of(program)
@@ -87,6 +98,7 @@ class LiveTarget:
         self.reference = None
         self.samples = Samples(import_state_machine(machine)) if machine else None
         self._cluster = cluster
+        self.commands = LiveCommands(cluster, command_directory)
         self._readers: dict[str, StatusReader] = {}
         self._requests = ThreadPoolExecutor(MAX_CLIENTS + 1)
         self._polls = ThreadPoolExecutor(MAX_SERVERS)
@@ -101,11 +113,13 @@ class LiveTarget:
 
     def close(self) -> None:
         """Kill the servers and cancel all in-flight requests immediately."""
+        self.commands.close()
         self._cluster.kill_all()
         self.disconnect()
 
     def disconnect(self) -> None:
         """Close the connections and stop the threads. This waits for operator API requests that are in flight."""
+        self.commands.close()
         self._live_clients.close()
         for pool in (self._requests, self._polls):
             pool.shutdown(cancel_futures=True)

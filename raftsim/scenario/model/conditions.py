@@ -5,16 +5,20 @@ number of elections. A numeric clause without `node` applies to the leader.
 """
 
 from bisect import bisect_left
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, Protocol, runtime_checkable
+from math import inf
+from typing import Any, Final, Protocol
 
+from raftsim.base.phrases import listed
 from raftsim.raft.roles import FOLLOWER, PRE_CANDIDATE
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Action
 from raftsim.server.faults.message_match import Comparison
 from raftsim.server.status_types import ServerStatus
+
+_NOT_RESPONDING: Final = "unknown (no response)"
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,12 +37,10 @@ class Condition:
     def holds(self, view: ObservedState) -> bool:
         return all(clause.holds(view) for clause in self.clauses)
 
-    def measured(self, view: ObservedState) -> str:
-        """Format the measured values of the failing clauses as a message suffix, or return "" if there are none."""
-        values = [
-            clause.measured(view) for clause in self.clauses if isinstance(clause, Measured) and not clause.holds(view)
-        ]
-        return f": {', '.join(values)}" if values else ""
+    def mismatches(self, view: ObservedState) -> str:
+        """Describe the clauses that don't hold, as a message suffix such as `: term is 2 on n1, expected 3`."""
+        found = dict.fromkeys(clause.mismatch(view) for clause in self.clauses if not clause.holds(view))
+        return f": {'; '.join(found)}" if found else ""
 
     def leader(self, view: ObservedState) -> str:
         """Return the leader that matched this condition's `leader: one` clause."""
@@ -58,12 +60,8 @@ class Condition:
 class Clause(Protocol):
     def holds(self, view: ObservedState) -> bool: ...
 
-
-@runtime_checkable
-class Measured(Clause, Protocol):
-    """A clause that tests a value that `View.describe` doesn't show."""
-
-    def measured(self, view: ObservedState) -> str: ...
+    def mismatch(self, view: ObservedState) -> str:
+        """Say what was observed and what was expected. The clause must not hold."""
 
 
 def _voters(status: ServerStatus) -> int | None:
@@ -98,14 +96,27 @@ class OneLeader:
         status = view.statuses[leaders[0]]
         return status is not None and status["ready"]
 
+    def mismatch(self, view: ObservedState) -> str:
+        leaders = self.leaders(view)
+        if len(leaders) == 1:
+            return f"leader is {leaders[0]}, but it hasn't committed an entry in its term"
+        excluded = self._excluded(view)
+        return _wrong_leaders(view, f"one other than {listed(excluded)}" if excluded else "one")
+
     def leaders(self, view: ObservedState) -> list[str]:
-        return view.leaders(tuple(name for selector in self.without for name in selector.find(view)))
+        return view.leaders(self._excluded(view))
+
+    def _excluded(self, view: ObservedState) -> tuple[str, ...]:
+        return tuple(name for selector in self.without for name in selector.find(view))
 
 
 @dataclass(frozen=True, slots=True)
 class NoLeader:
     def holds(self, view: ObservedState) -> bool:
         return not view.leaders()
+
+    def mismatch(self, view: ObservedState) -> str:
+        return _wrong_leaders(view, "none")
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,6 +128,9 @@ class LeaderIs:
     def holds(self, view: ObservedState) -> bool:
         leaders = tuple(view.leaders())
         return bool(leaders) and leaders == self.server.find(view)
+
+    def mismatch(self, view: ObservedState) -> str:
+        return _wrong_leaders(view, listed(self.server.find(view)) or self.server.text)
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,6 +146,15 @@ class Role:
     def holds(self, view: ObservedState) -> bool:
         servers = self.server.find(view)
         return bool(servers) and all(self._has_role(view.statuses[name]) for name in servers)
+
+    def mismatch(self, view: ObservedState) -> str:
+        statuses = {name: view.statuses[name] for name in self.server.find(view)}
+        wrong = {
+            name: _NOT_RESPONDING if status is None else status["role"]
+            for name, status in statuses.items()
+            if not self._has_role(status)
+        }
+        return f"role is {_by_server(wrong) or _no_match(self.server)}, expected {listed(self.roles, 'or')}"
 
     def _has_role(self, status: ServerStatus | None) -> bool:
         if status is None:
@@ -155,6 +178,16 @@ class Relative:
         value = values.pop() if len(values) == 1 else None
         return None if value is None else Comparison(self.sign, value + self.plus)
 
+    def expected(self, view: ObservedState) -> str:
+        """Format the comparison to follow the word "expected", as in `>= 5 (leader.committed - 10)`."""
+        offset = f" {'+' if self.plus > 0 else '-'} {abs(self.plus)}" if self.plus else ""
+        source = f"{self.server.text}.{self.field}{offset}"
+        if comparison := self.resolve(view):
+            return f"{expected_number(comparison)} ({source})"
+        values = {name: _field_text(view, name, self.field) for name in self.server.find(view)}
+        found = _by_server(values) or _no_match(self.server)
+        return f"{self.sign} {source}, but that {self.field} is {found}".removeprefix("== ")
+
 
 @dataclass(frozen=True, slots=True)
 class Number:
@@ -170,6 +203,27 @@ class Number:
         if comparison is None or not values:
             return False
         return all(value is not None and comparison.holds(value) for value in values.values())
+
+    def mismatch(self, view: ObservedState) -> str:
+        if isinstance(self.comparison, Relative):
+            comparison, expected = self.comparison.resolve(view), self.comparison.expected(view)
+        else:
+            comparison, expected = self.comparison, expected_number(self.comparison)
+        return f"{self.field} is {self._observed(view, comparison)}, expected {expected}"
+
+    def _observed(self, view: ObservedState, comparison: Comparison | None) -> str:
+        """Describe the values that don't satisfy the comparison."""
+        wrong = {
+            name: _field_text(view, name, self.field)
+            for name, value in _values(view, self.server, self.field).items()
+            if value is None or comparison is None or not comparison.holds(value)
+        }
+        if self.server is not None:
+            return _by_server(wrong) or _no_match(self.server)
+        leader = view.leader()
+        if leader is None:
+            return "unknown (there's no leader)"
+        return wrong.get(leader, f"unknown ({leader}'s configuration is uncommitted or outdated)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,6 +258,22 @@ class Converged:
         members = [view.statuses[name] for name in view.members(leaders[0])] if len(leaders) == 1 else []
         return bool(members) and len({_progress(status) for status in members}) == 1 and _settled(members[0])
 
+    def mismatch(self, view: ObservedState) -> str:
+        leaders = view.leaders()
+        if len(leaders) != 1:
+            return _wrong_leaders(view, "one")
+        members = view.members(leaders[0])
+        if silent := [name for name in members if view.statuses[name] is None]:
+            return f"{listed(silent)} {'is' if len(silent) == 1 else 'are'} not responding"
+        if not members:
+            return f"{leaders[0]}'s configuration has no known servers"
+        last_index = _field_value(view, leaders[0], "last_index")
+        for field in ("last_index", "committed", "applied"):
+            values = {name: _field_value(view, name, field) for name in members}
+            if wrong := {name: str(value) for name, value in values.items() if value != last_index}:
+                return f"{field} is {_by_server(wrong)}, expected {last_index} (leader.last_index)"
+        return f"the members' entries at index {last_index} have different terms"
+
 
 @dataclass(frozen=True, slots=True)
 class Held:
@@ -214,6 +284,63 @@ class Held:
 
     def holds(self, view: ObservedState) -> bool:
         return self.comparison.holds(view.server_groups.held[self.hold])
+
+    def mismatch(self, view: ObservedState) -> str:
+        count = view.server_groups.held[self.hold]
+        return f"held is {count} for {self.hold}, expected {expected_number(self.comparison)}"
+
+
+@dataclass(frozen=True, slots=True)
+class Exited:
+    """The commands with this name have exited. An unexpected exit code ends the run before this can hold."""
+
+    command: str
+
+    def holds(self, view: ObservedState) -> bool:
+        return view.server_groups.history.running_commands.get(self.command) == 0
+
+    def mismatch(self, view: ObservedState) -> str:
+        has_started = self.command in view.server_groups.history.running_commands
+        return f"{self.command} {'is still running' if has_started else "hasn't started"}"
+
+
+def expected_number(comparison: Comparison) -> str:
+    """Format a comparison to follow the word "expected", as in `3` or `>= 3`."""
+    return str(comparison).removeprefix("== ")
+
+
+def _expected_range(low: float, high: float, unit: str) -> str:
+    limits = [f"at least {low:,g} {unit}"] if low > 0 else []
+    return " and ".join([*limits, f"at most {high:,g} {unit}"] if high < inf else limits) or "any value"
+
+
+def _wrong_leaders(view: ObservedState, expected: str) -> str:
+    return f"leader is {listed(view.leaders()) or 'none'}, expected {expected}"
+
+
+def _no_match(selector: Selector) -> str:
+    return f"unknown ('{selector.text}' doesn't match any server)"
+
+
+def _by_server(values: Mapping[str, str]) -> str:
+    """Format the servers' values, as in `2 on n1, n2 and 3 on n3`."""
+    servers: dict[str, list[str]] = {}
+    for name, value in values.items():
+        servers.setdefault(value, []).append(name)
+    return " and ".join(f"{value} on {', '.join(names)}" for value, names in servers.items())
+
+
+def _field_text(view: ObservedState, name: str, field: str) -> str:
+    status = view.statuses[name]
+    if status is None:
+        return _NOT_RESPONDING
+    value = NUMBERS[field](status)
+    if field != "voters":
+        return str(value)
+    if value is None:
+        return "unknown (uncommitted)"
+    ids = [server["id"] for server in status["configuration"]["servers"] if server["voter"]]
+    return f"{value} ({', '.join(sorted(view.names_by_id.get(id, id) for id in ids))})"
 
 
 def _exactly(name: str) -> Selector:
@@ -266,8 +393,8 @@ class Acked:
     def holds(self, view: ObservedState) -> bool:
         return self.comparison.holds(self._count(view))
 
-    def measured(self, view: ObservedState) -> str:
-        return f"the acknowledged count for {self.client} is {self._count(view)}"
+    def mismatch(self, view: ObservedState) -> str:
+        return f"acked is {self._count(view)} for {self.client}, expected {expected_number(self.comparison)}"
 
     def _count(self, view: ObservedState) -> int:
         history = view.server_groups.history
@@ -286,8 +413,9 @@ class Unavailable:
     def holds(self, view: ObservedState) -> bool:
         return self.min_s <= self._gap_s(view) <= self.max_s
 
-    def measured(self, view: ObservedState) -> str:
-        return f"{self.client} waited {self._gap_s(view):.3g} s for a response"
+    def mismatch(self, view: ObservedState) -> str:
+        expected = _expected_range(self.min_s, self.max_s, "s")
+        return f"{self.client} waited {self._gap_s(view):.3g} s for a response, expected {expected}"
 
     def _gap_s(self, view: ObservedState) -> float:
         history = view.server_groups.history
@@ -313,13 +441,11 @@ class Latency:
         duration_s = self._duration_s(view)
         return duration_s is not None and self.min_s <= duration_s <= self.max_s
 
-    def measured(self, view: ObservedState) -> str:
+    def mismatch(self, view: ObservedState) -> str:
         duration_s = self._duration_s(view)
-        return (
-            "no operations have started"
-            if duration_s is None
-            else f"{self.name} is {round(duration_s * 1000, 1):,g} ms"
-        )
+        observed = "unknown (no operations)" if duration_s is None else f"{round(duration_s * 1000, 1):,g} ms"
+        expected = _expected_range(self.min_s * 1000, self.max_s * 1000, "ms")
+        return f"{self.name} is {observed} for {self.client}, expected {expected}"
 
     def _duration_s(self, view: ObservedState) -> float | None:
         history = view.server_groups.history
@@ -334,8 +460,8 @@ class Elections:
     def holds(self, view: ObservedState) -> bool:
         return self.comparison.holds(self._count(view))
 
-    def measured(self, view: ObservedState) -> str:
-        return f"the election count is {self._count(view)}"
+    def mismatch(self, view: ObservedState) -> str:
+        return f"elections is {self._count(view)}, expected {expected_number(self.comparison)}"
 
     def _count(self, view: ObservedState) -> int:
         history = view.server_groups.history

@@ -40,6 +40,8 @@ class RequestHistory:
         self._http_writes: list[Operation] = []
         self._http_reads: list[Operation] = []
         self._has_opaque_call = False
+        self.has_commands = False  # whether an `exec` step has started a command, which may change any variable
+        self.command_paths: set[str] = set()  # the variables that a command is known to have changed
         self.guaranteed_until = inf  # After this time, a correct cluster may lose writes or return old values.
 
     def timestamp(self) -> float:
@@ -73,6 +75,11 @@ class RequestHistory:
     def add_opaque_call(self) -> None:
         """Record a request that may have changed any variable."""
         self._has_opaque_call = True
+
+    def add_command(self) -> None:
+        """Record that an `exec` step is starting a command."""
+        self.has_commands = True
+        self.add_opaque_call()
 
     def end_guarantees(self, since: float | None = None) -> None:
         """Record that data may be lost on purpose from now on, or since an earlier timestamp."""

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Collection, Mapping, Sequence, Sized
 from typing import Any, Protocol, runtime_checkable
 
+from raftsim.base.supervised_command import SupervisedCommand
 from raftsim.check import Operation
 from raftsim.check.violation import Violation
 from raftsim.faults.fault import EffectCount
@@ -167,6 +168,22 @@ class ProductFaults(Protocol):
 
     def start_leaving(self, name: str) -> bool:
         """Tell a server to leave its gossip pool and exit. Return False if the product has no gossip pool."""
+
+
+class Commands(Protocol):
+    def environment(self, server: str | None) -> dict[str, str]:
+        """Return the environment of a command that talks to this server, or to any suitable one."""
+
+    def start(self, arguments: Sequence[str], environment: dict[str, str], timeout_s: float) -> SupervisedCommand:
+        """Start a command, which the target stops when it's closed."""
+
+
+@runtime_checkable
+class CommandTarget(Protocol):
+    """What the `exec` step additionally needs from a target."""
+
+    @property
+    def commands(self) -> Commands: ...
 
 
 class InvariantBroken(Exception):

@@ -18,6 +18,7 @@ from raftsim.scenario.model.history_periods import (
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
+from raftsim.scenario.steps.command_writes import history_failure, paths_changed_by_commands, without_commands_paths
 from raftsim.scenario.steps.request_check import check_hash_seeds
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, LIVENESS, UNDECIDED
@@ -50,15 +51,16 @@ class Durable:
             raise Ended(INVALID, "'acked: present' has nothing to verify, because no write was acknowledged")
         for path, values in expected.items():
             actual = await _read(context, path)
-            if actual not in values:
+            if actual not in values and path not in paths_changed_by_commands(context):
                 write = f"deletion of {path}" if values[0] is None else f"write {path} = {values[0]}"
                 message = f"acknowledged {write} was lost: a read returned {actual or 'nothing'}"
-                raise context.violated(message, DURABILITY)
+                raise history_failure(context, message, DURABILITY)
         if committed_index is not None:
             history = [as_open(operation) if operation.index > committed_index else operation for operation in history]
         final = {key: await _read(context, key) for key in sorted({operation.key for operation in history})}
+        history = without_commands_paths(context, history)
         for violation in lost_writes(history, final, context.target.now(), Map()):
-            raise context.violated(violation.sentence, DURABILITY)
+            raise history_failure(context, violation.sentence, DURABILITY)
         client_writes = sum(
             operation.function in ("put", "delete") and operation.returned is not None for operation in history
         )
@@ -66,7 +68,7 @@ class Durable:
         checked.acknowledged_writes = client_writes + sum(
             batch.acknowledged_since_restore() for batch in context.batches
         )
-        checked.keys_read_back = len(expected.keys() | final.keys())
+        checked.keys_read_back = len((expected.keys() | final.keys()) - context.requests.command_paths)
         _resume_clients(context)
 
 
@@ -121,10 +123,10 @@ class Linearizable:
 
 
 def _check_linearizable(context: RunContext, history: list[Operation]) -> CheckResult:
-    result = check.linearizable(history, Map())
+    result = check.linearizable(without_commands_paths(context, history), Map())
     context.report.history_result = result
     if result.verdict == VIOLATED:
-        raise context.violated(str(result), LINEARIZABILITY)
+        raise history_failure(context, str(result), LINEARIZABILITY)
     if result.verdict == UNKNOWN:
         raise Ended(UNDECIDED, str(result), LINEARIZABILITY)
     return result
@@ -214,7 +216,8 @@ class ExactlyOnce:
         if context.target.samples is not None:
             raise Ended(INVALID, "'exactly_once' requires variables, which this state machine doesn't support")
         for history in _histories(context):
-            completed = [operation for operation in history if operation.returned is not None]
+            checked = without_commands_paths(context, history)
+            completed = [operation for operation in checked if operation.returned is not None]
             completed.sort(key=lambda operation: operation.returned or 0.0)
             for violation in exactly_once(completed, Map()):
                 raise context.violated(violation.sentence, violation.invariant)

@@ -7,7 +7,7 @@ from functools import partial
 from itertools import chain
 from math import inf
 from random import Random
-from typing import Final
+from typing import Final, Protocol
 
 from raftsim.check import Operation
 from raftsim.faults.fault import AnyFault
@@ -87,6 +87,7 @@ class RunContext:
         self.snapshots: dict[str, SavedState] = {}
         self.restored: Expected = {}  # the variables in the most recently restored snapshot
         self.reads: list[Reads] = []  # the `get` steps that may have more reads to send
+        self.commands: list[RunningCommand] = []  # the `exec` steps whose exit codes haven't been checked
         self.always: tuple[Condition, ...] = ()
         self.product = PRODUCTS[RAFTSIM]
         self.default_within_s = DEFAULT_WITHIN_S
@@ -205,11 +206,13 @@ class RunContext:
             for reads in self.reads:
                 reads.pump(now)
             self.timed_actions.pump(now)
+            for command in tuple(self.commands):
+                command.pump(self)
             view = self.view()
             for condition in self.always:
                 if not condition.holds(view):
                     self.report.line = condition.line
-                    raise self.violated(f"always {condition.text} no longer holds{condition.measured(view)}")
+                    raise self.violated(f"always {condition.text} no longer holds{condition.mismatches(view)}")
             return holds(view)
 
         deadline = self.target.now() + limit_s
@@ -223,6 +226,11 @@ class RunContext:
                 if end < deadline:
                     raise Ended(STOPPED, f"the run was stopped after {self._until_s:g} s")
                 return False
+
+    async def finish_commands(self) -> None:
+        """Wait for the background commands, each of which has its own timeout, and check their exit codes."""
+        if self.commands:
+            await self.spend(lambda _: not self.commands, inf)
 
     def submit(self, name: str, request: ClientRequest) -> Ticket:
         """Send a client request to a server, and add it to the history."""
@@ -442,6 +450,11 @@ class RunContext:
             if role == LEADER:
                 self.sum_up_elections()
             self._on_output(Line(self.target.now(), f"{name} {role.upper()} term {term}", self.report.line, role=role))
+
+
+class RunningCommand(Protocol):
+    def pump(self, context: RunContext) -> None:
+        """If the command has exited, check its exit code and remove it from `context.commands`. Raises Ended."""
 
 
 class Ended(Exception):

@@ -6,6 +6,7 @@ from raftsim.faults.fault import AnyFault
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.steps.basic_actions import Check, Run, Until
+from raftsim.scenario.steps.exec_command import Exec
 from raftsim.scenario.steps.inject_and_repair import InjectFault, RepairFault
 from raftsim.scenario.steps.run_phases import Repeat
 
@@ -16,6 +17,11 @@ def all_steps(steps: Iterable[Step]) -> Iterator[Step]:
             yield from all_steps(step.action.steps)
         else:
             yield step
+
+
+def runs_commands(scenario: Scenario) -> bool:
+    """Return whether the scenario has an `exec` step. A Python scenario's steps aren't known in advance."""
+    return any(isinstance(step.action, Exec) for step in all_steps(scenario.steps))
 
 
 def all_conditions(scenario: Scenario) -> Iterator[Condition]:

@@ -129,7 +129,7 @@ def plans(tmp_path):
 
 def test_every_word_is_compared():
     typed = {step.split()[0] for do, *_ in (*EXPANDED, *REGULAR) for step in do.split("; ")}
-    assert {*VERBS, *SYNONYMS, *WORDS, *FILE_SHORTHAND} - {*ATTEMPT_VERBS, *UNSUPPORTED, "deploy"} <= typed
+    assert {*VERBS, *SYNONYMS, *WORDS, *FILE_SHORTHAND} - {*ATTEMPT_VERBS, *UNSUPPORTED, "deploy", "exec"} <= typed
 
 
 def test_deploy_is_rejected_as_a_step_but_allowed_as_a_name(plans):

@@ -150,6 +150,7 @@ def test_messages_are_held_and_released(runner: InteractiveSteps, target: SimTar
         ({"heal": "all"}, "heal all: no server was isolated"),
         ({"crash": "n7"}, "unknown server 'n7'"),
         ({"run": "1s"}, "'run' can't be run manually"),
+        ({"exec": "true"}, "'exec'"),
         ({}, "a step must be a mapping"),
     ],
 )

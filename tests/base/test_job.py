@@ -9,9 +9,8 @@ from math import inf
 
 import pytest
 
-from raftsim.base import system
-from raftsim.ops.lock import job
-from raftsim.ops.lock.job import Job
+from raftsim.base import job, system
+from raftsim.base.job import Job
 from tests.polling import wait_until
 
 

@@ -44,7 +44,8 @@ class Job:
     def stop(self, deadline: float) -> bool:
         """Send SIGTERM, then SIGKILL after the grace period, and return whether every process has exited.
 
-        The grace period starts no later than the lease's `deadline`, so a late call can't extend the job's life.
+        The grace period starts no later than `deadline`, such as a lease's end, so
+        a late call can't extend the job's life.
         """
         kill_at = min(time.monotonic(), deadline) + GRACE_S
         if time.monotonic() < kill_at:
