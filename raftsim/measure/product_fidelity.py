@@ -53,6 +53,10 @@ class _AllCaughtUp:
             and {*view.members(leader)} <= {leader, *view.followers()}
         )
 
+    def mismatch(self, view: ObservedState) -> str:
+        leader = OneLeader(())
+        return "a member hasn't caught up with the leader" if leader.holds(view) else leader.mismatch(view)
+
 
 def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[RunSummary, RunSummary]:
     """Run a scenario in the simulator and on its product, while clients read and write. Return both summaries."""

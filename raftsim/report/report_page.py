@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
 from raftsim.base.phrases import counted
@@ -16,7 +17,7 @@ from raftsim.report.message_diagram import messages
 from raftsim.report.plan_section import PlanRun, plan_section
 from raftsim.report.report_model import Facts, OutputLine, Run
 from raftsim.report.run_diagram import timeline
-from raftsim.report.story import live_summary, omitted_text, opening_s, story
+from raftsim.report.story import failed_check, live_summary, omitted_text, opening_s, story
 from raftsim.trace.timeline.figures_text import summary
 
 MAX_DRAWN_RUNS: Final = 20  # number of runs above which passing runs don't get message diagrams
@@ -113,6 +114,8 @@ def _parts(run: Run, *, drawn: bool) -> Iterator[tuple[str, Iterable[Html | None
     facts = run.facts
     clients = run.clients
     trace = run.trace
+    if failed_check(run) is not None:
+        yield "Checks", (parts.checks(facts),)
     yield "Scenario", _scenario(facts)
     if trace is not None:
         yield "Faults", (parts.faults(trace),)
@@ -153,6 +156,8 @@ def _verdict(run: Run, title_tag: str) -> Html:
 def _overview(run: Run) -> Iterator[Html]:
     """Render the event summary and the timeline. The wait for the first election is collapsed."""
     sentences, omitted = live_summary(run.facts, run.figures) if run.trace is None else story(run.trace)
+    if failure := failed_check(run):
+        sentences.append(replace(failure, text="A check fails."))
     remainder = tag("li", omitted_text(omitted), class_="aside") if omitted else None
     if sentences:
         yield tag("ol", *map(_sentence, sentences), remainder, class_="told story")

@@ -22,6 +22,7 @@ from raftsim.trace.timeline.figures_text import precision_text
 from raftsim.trace.timeline.model import Election, Span
 
 NOT_RECORDED = "not recorded"
+_CHECK_VERBS = ("until", "check", "throughout", "expect", "verify")
 MAX_OUTPUT_LINES = 40  # maximum output lines per step; longer output is truncated in the middle
 
 
@@ -38,6 +39,19 @@ def _step(step: Step) -> Html:
         lines[MAX_OUTPUT_LINES // 2 : -MAX_OUTPUT_LINES // 2] = [omission]
     output = tag("ul", *lines, class_="told") if lines else None
     return tag("li", when, tag("div", note, tag("pre", tag("code", step.source))), output)
+
+
+def checks(facts: Facts) -> Html:
+    """Render the check that failed, followed by those that held before it, latest first."""
+    lines = [line for step in facts.steps for line in step.told if line.wrong or line.verb in _CHECK_VERBS]
+    lines.sort(key=lambda line: (line.wrong, line.time_s))
+    rows = (
+        (clock(line.time_s), tag("b", "\N{MULTIPLICATION X} failed", class_="bad"), line.text)
+        if line.wrong
+        else (clock(line.time_s), tag("span", "\N{CHECK MARK} held", class_="good"), line.text.partition("  ok")[0])
+        for line in reversed(lines)
+    )
+    return table("The scenario's checks, latest first", ("Time", "Result", "Check"), rows, fold=False)
 
 
 def faults(trace: Trace) -> Html:

@@ -7,7 +7,7 @@ from typing import Final
 
 from raftsim.base.phrases import counted, listed
 from raftsim.report.formatting import duration_text, span_text
-from raftsim.report.report_model import Facts, OutputLine, Trace
+from raftsim.report.report_model import Facts, OutputLine, Run, Trace
 from raftsim.trace.timeline.figures import Figures
 from raftsim.trace.timeline.figures_text import outage_text
 from raftsim.trace.timeline.model import Span
@@ -33,6 +33,14 @@ def live_summary(facts: Facts, figures: Figures) -> tuple[list[OutputLine], int]
     """Summarize a live run, whose events aren't recorded, from its outages, disruptive steps, and leader changes."""
     lines = [line for step in facts.steps for line in step.told if not line.wrong and _matters(line)]
     return _longest([*((0.0, line) for line in lines), *_outages(figures)])
+
+
+def failed_check(run: Run) -> OutputLine | None:
+    """Return the line that reports a failed condition or step. An invariant violation has its own evidence."""
+    invariants = () if run.trace is None else run.trace.invariants
+    if run.facts.verdict != "violated" or any(invariant.violation for invariant in invariants):
+        return None
+    return next((line for step in run.facts.steps for line in step.told if line.wrong), None)
 
 
 def _longest(sentences: Sequence[_Weighted]) -> tuple[list[OutputLine], int]:

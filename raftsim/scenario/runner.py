@@ -101,6 +101,7 @@ async def run_in_context(
     except TargetError as error:
         report.verdict = UNREACHABLE
         report.problem = str(error)
+    report.ended_s = target.now()
     context.sum_up_elections()
     report.histories = context.client_histories()
     if target.samples is not None and report.history_result is None:  # The history checkers only support variables.

@@ -35,7 +35,7 @@ def test_timeout_includes_the_slack():
     scenario = scenario_of("{until: {leader: none}, within: 1s}")
     target = SimTarget(scenario, 1)
     target.slack = 5.0
-    assert run(scenario, target, 1, print).problem.endswith("timed out after 5 s (1 s times 5)")
+    assert "timed out after 5 s (1 s times 5): " in run(scenario, target, 1, print).problem
 
 
 def test_writes_discarded_by_restore_are_not_counted():

@@ -31,9 +31,14 @@ from tests.scenario.steps.test_fault_actions import HEAD, simulate
             "  - until: {leader: none}\n    within: 2s\n",
             VIOLATED,
             5,
-            "until {leader: none} timed out after 2 s. State:",
+            "until {leader: none} timed out after 2 s: leader is n",
         ),
-        ("  - check: {term: '> 90'}\n", VIOLATED, 5, "check {term: > 90} does not hold. State: n1 "),
+        (
+            "  - check: {term: '> 90'}\n",
+            VIOLATED,
+            5,
+            "check {term: > 90} does not hold: term is 1, expected > 90. State: n1 ",
+        ),
         ("  - put: 3\nexpect: {leader: none}\n", VIOLATED, 6, "expect {leader: none} does not hold"),
         (
             "  - put: 3\n    wait: false\n  - run: 2s\n    throughout: [{leader: one}, {committed: unchanged}]\n",

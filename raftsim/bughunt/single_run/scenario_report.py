@@ -62,7 +62,7 @@ def _build_report(scenario: Scenario, report: Report, options: RunOptions, lines
 def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Facts:
     output = [(line.step, OutputLine(line.time_s, line.text, verb=line.verb, role=line.role)) for line in lines]
     if report.reason:
-        output.append((report.line, OutputLine(lines[-1].time_s if lines else 0.0, report.reason, wrong=True)))
+        output.append((report.line, OutputLine(report.ended_s, report.reason, wrong=True)))
     return Facts(
         name=scenario.name,
         file=scenario.file,

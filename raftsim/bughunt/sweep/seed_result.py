@@ -19,6 +19,8 @@ _NAME: Final = re.compile(
     r"|\b[nc]\d+(?:\.\d+)?\b"
     r"|(?<![\w#])-?\d[\d,]*(?:\.\d+)?(?:e-?\d+)?\b"
 )
+# What a failed condition observed, which depends on the seed. A condition's text ends with a brace.
+_MISMATCHES: Final = re.compile(r"(\} (?:does not hold|no longer holds|timed out after [^:]+)): .*")
 _RUN: Final = re.compile(r"#(?:(?:, | and |-)#)+")
 
 
@@ -67,7 +69,7 @@ def signature(failed_check: str, text: str) -> str:
 
     Pass a `text` without the cluster state, which varies between runs with the same bug.
     """
-    line = f"{failed_check}: {masked(text)}".replace("()", "(#)").replace("(none)", "(#)")
+    line = f"{failed_check}: {masked(_MISMATCHES.sub(r'\1', text))}".replace("()", "(#)").replace("(none)", "(#)")
     return line if len(line) <= _SIGNATURE_LENGTH else f"{line[: _SIGNATURE_LENGTH - 1]}…"
 
 

@@ -28,9 +28,9 @@ class Until:
 
     async def execute(self, context: RunContext) -> None:
         if not await context.wait(self.condition.holds, self.within_s):
-            measured = self.condition.measured(context.view())
+            mismatches = self.condition.mismatches(context.last_view)  # A new poll might satisfy the condition.
             raise context.timed_out(
-                f"until {self.condition.text} timed out after {context.limit(self.within_s)}{measured}",
+                f"until {self.condition.text} timed out after {context.limit(self.within_s)}{mismatches}",
                 self.within_s,
                 context.advisor().on_condition(self.condition, waited=True),
             )
@@ -69,7 +69,8 @@ class Run:
             return bool(failed)
 
         if await context.spend(any_failed if throughout else lambda _: False, self.for_s):
-            raise context.violated(f"throughout {failed[0].text} no longer holds{failed[0].measured(context.view())}")
+            mismatches = failed[0].mismatches(context.last_view)
+            raise context.violated(f"throughout {failed[0].text} no longer holds{mismatches}")
         context.report.expectations += len(throughout)
         for condition in throughout:
             context.say(f"throughout {condition.text}  ok", verb="throughout")
@@ -92,7 +93,7 @@ async def expect(context: RunContext, conditions: tuple[Condition, ...], keyword
         context.report.line = condition.line
         if not condition.holds(context.view()):
             raise context.violated(
-                f"{keyword} {condition.text} does not hold{condition.measured(context.view())}",
+                f"{keyword} {condition.text} does not hold{condition.mismatches(context.last_view)}",
                 advice=context.advisor().on_condition(condition, waited=False),
             )
         for final_check in condition.final_checks:

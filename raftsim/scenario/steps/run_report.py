@@ -98,6 +98,7 @@ class Report:
     checked: Checked = field(default_factory=Checked)
     digest: str | None = None
     events: int | None = None
+    ended_s: float = 0.0  # the scenario time at which the run passed or failed
     virtual_s: float | None = None  # simulated runs only
     first_checked: dict[str, float] = field(default_factory=dict)  # when each invariant was first checked
     wall_s: float = 0.0

@@ -186,7 +186,7 @@ def test_failed_check_is_not_reported_as_a_rejected_step(mine: str, tmp_path: Pa
     assert main(["plan", mine, "-seeds=1", "-j=1", f"-report={report}"]) == 1
     lines = capsys.readouterr().out.splitlines()
     assert lines[0] == "IMPOSSIBLE: a check fails after step 1 (remove n1)"
-    assert lines[2].startswith("Reason: check {voters: 5} does not hold.")
+    assert lines[2].startswith("Reason: check {voters: 5} does not hold: voters is ")
     assert lines[7].split()[:6] == ["1", "remove", "n1", "4", "4", "1"]
     planned, failure, *_ = json.loads(report.with_suffix(".json").read_text())["plan"]
     assert [step["status"] for step in planned["steps"]] == ["tolerates 2", "tolerates 1", "not reached"]

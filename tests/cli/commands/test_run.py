@@ -106,7 +106,7 @@ def test_text_output(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert lines[0].endswith("(seed 5, virtual time)")
     assert lines[1] == "    0.000s  3 servers started"
     assert any(line.endswith("LEADER term 1") for line in lines)
-    assert lines[-3].startswith("FAIL  scenarios/violated.yaml:3: until {term: > 90} timed out after 1 s. State: n1 ")
+    assert lines[-3].startswith("FAIL  scenarios/violated.yaml:3: until {term: > 90} timed out after 1 s: term is 1, ")
     assert lines[-2].startswith("      0 expectations, 1 election, no writes, ")
     assert lines[-1] == "Replay: raftsim run scenarios/violated.yaml -seed=5"
     assert not err

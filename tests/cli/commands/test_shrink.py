@@ -51,14 +51,14 @@ def test_written_file_fails_the_same_check(file: Path, capsys: pytest.CaptureFix
     assert not err
     lines = out.splitlines()
     assert lines[0].startswith("SHRUNK  from 7 steps to 3 in ")
-    assert lines[1].startswith("        expectation: expect {leader: one} does not hold. State: ")
+    assert lines[1].startswith("        expectation: expect {leader: one} does not hold: leader is none")
     assert lines[2] == "        20 of 20 seeds fail the same way"
     assert lines[3] == "Replay: raftsim run small.yaml -seed=3"
     small = load("small.yaml")
     assert small.name == "too-much-shrunk"
     assert [next(iter(step)) for step in read(small.text)["steps"]] == ["until", "crash", "run"]
     comment = [line for line in small.text.splitlines() if line.startswith("#")]
-    assert comment[0].startswith("# Fails the 'expectation' check: expect {leader: one} does not hold. State: ")
+    assert comment[0].startswith("# Fails the 'expectation' check: expect {leader: one} does not hold: leader is none")
     assert any("s  crash leader = n" in line for line in comment)
     assert comment[-2:] == [
         "# 20 of 20 seeds fail the same way (tested seeds 0 to 19).",

@@ -66,6 +66,22 @@ async def test_failover_is_visible_without_scrolling_sideways(visit: Visit, tmp_
     assert band["x"] + band["width"] <= width
 
 
+async def test_player_opens_at_a_failed_condition(visit: Visit, tmp_path: Path) -> None:
+    file = tmp_path / "report.html"
+    file.write_text(page([from_text("  - put: 3\n  - remove: n1\n  - run: 1s\nexpect: {voters: 3, acked: present}\n")]))
+    mismatch = "voters is 2 (n2, n3), expected 3"
+    found = await visit(file)
+    await expect(found.locator("section", has=found.get_by_role("heading", name="Checks"))).to_contain_text(mismatch)
+    await found.get_by_role("link", name="Play this run").click()
+    await expect(found.locator("#headline")).to_contain_text("A check failed")
+    await expect(found.locator("#checks .broken")).to_be_visible()
+    await expect(found.locator("#checks .broken")).to_contain_text(mismatch)
+    await found.keyboard.press("Home")
+    await expect(found.locator("#headline")).not_to_contain_text("A check failed")
+    await found.get_by_role("button", name="Go to the event").click()
+    await expect(found.locator("#headline")).to_contain_text("A check failed")
+
+
 async def test_player_shows_the_outages_of_its_report(visit: Visit, tmp_path: Path) -> None:
     """A long run's recording omits heartbeats, so the player mustn't look for outages in it."""
     run = from_text("  - run: 2s\n")

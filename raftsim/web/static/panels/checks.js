@@ -1,4 +1,4 @@
-/** Shows the results of a run's checks: each invariant, request outcomes, and lost messages. */
+/** Shows the results of a run's checks: a failed condition, each invariant, request outcomes, and lost messages. */
 
 import { h, setText } from "../page/dom.js";
 import { count, duration } from "../page/number_format.js";
@@ -26,11 +26,11 @@ export class Checks {
     const leaderless = outage_s ? ` No leader for ${duration(outage_s)}.` : "";
     const losses = lossSummary(run.markers.lost, seq, !run.omitsLosses && state.cuts.size > 0);
     setText(this.elements.verdict, verdict + requests + leaderless + losses);
-    const { violation } = run.markers;
+    const { violation, failure } = run.markers;
     const violated = violation && seq >= violation.seq ? violation : null;
     const applicableSince = run.ending?.judged ?? {};
     const applicable = Object.values(applicableSince).filter((since) => since <= time).length;
-    const key = `${violated?.invariant} ${run.ending?.verdict} ${applicable}`;
+    const key = `${violated?.invariant} ${run.ending?.verdict} ${applicable} ${failure?.problem}`;
     if (key === this.#drawn) return;
     this.#drawn = key;
     if (!run.ending) {
@@ -44,6 +44,7 @@ export class Checks {
       (a, b) => Number(b.name === violation?.invariant) - Number(a.name === violation?.invariant),
     );
     this.elements.list.replaceChildren(
+      ...(failure ? [this.#failedCheck(failure)] : []),
       ...sorted.map(({ name, says }) => {
         const isViolated = name === violated?.invariant;
         const jumpButton =
@@ -62,6 +63,18 @@ export class Checks {
           h("span", { class: "says" }, says),
         );
       }),
+    );
+  }
+
+  /** @param {import("../run/timeline_markers.js").Failure} failure */
+  #failedCheck({ problem, time, seq }) {
+    return h(
+      "li",
+      { class: "broken" },
+      h("span", { class: "sign" }, "✖", h("span", { class: "sr" }, "failed: ")),
+      h("strong", {}, problem),
+      " ",
+      h("button", { type: "button", click: () => this.go(seq) }, `failed at ${duration(time)}`),
     );
   }
 }

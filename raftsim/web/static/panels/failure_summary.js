@@ -26,7 +26,8 @@ export function failureSummary(run, go) {
   const summary = violation
     ? violationAlert(violation)
     : h("div", { role: "alert" }, h("p", {}, h("strong", {}, ending.verdict), `: ${ending.reason}`));
-  const jumpButton = violation && h("button", { type: "button", click: () => go(violation.seq) }, "Go to the event");
+  const failed = violation ?? markers.failure;
+  const jumpButton = failed && h("button", { type: "button", click: () => go(failed.seq) }, "Go to the event");
   return [summary, jumpButton, ...(ending.verdict === "violated" ? searchButtons(run, go) : [])].filter(
     (element) => element !== null,
   );

@@ -8,6 +8,15 @@ import { duration } from "../page/number_format.js";
 
 const ICONS = { good: "✓", weak: "!", bad: "✕" };
 
+/**
+ * Return the headline for a run that has failed by this event, or "".
+ * @param {import("../run/timeline_markers.js").TimelineMarkers} markers @param {number} seq
+ */
+function problemAt({ violation, failure }, seq) {
+  if (violation && seq >= violation.seq) return `Invariant violated: ${violation.invariant}`;
+  return failure && seq >= failure.seq ? "A check failed" : "";
+}
+
 export class HeadlineBanner {
   /** The most recently drawn headline. */
   text = "";
@@ -16,13 +25,12 @@ export class HeadlineBanner {
 
   /** @param {Moment} moment */
   draw({ run, state, seq, time, live, returns }) {
-    const { violation } = run.markers;
-    const isViolated = violation && seq >= violation.seq;
+    const problem = problemAt(run.markers, seq);
     const isPast = run.lost ? seq < run.count : run.live && !live && !returns;
     setText(this.#ago, isPast ? `${duration(run.end - time)} in the past` : returns ? "replay" : "");
-    setAttributes(byId("player"), { "data-broken": !!isViolated });
-    const { text, health } = isViolated
-      ? /** @type {const} */ ({ text: `Invariant violated: ${violation.invariant}`, health: "bad" })
+    setAttributes(byId("player"), { "data-broken": !!problem });
+    const { text, health } = problem
+      ? /** @type {const} */ ({ text: problem, health: "bad" })
       : run.lost && !isPast
         ? /** @type {const} */ ({
             text: "Disconnected from the cluster; its history is still available",

@@ -89,7 +89,10 @@ export class RunView {
     const { run, player } = this;
     this.#drawHeader();
     // The story of a violation includes its causes and the entries involved.
-    if (!openLinkedPanels() && run.markers.violation) openPanels("logs", "causes");
+    if (!openLinkedPanels()) {
+      if (run.markers.violation) openPanels("logs", "causes");
+      else if (run.markers.failure) openPanels("checks");
+    }
     if (run.live) {
       player.draw(true);
       this.timeline.width = LIVE_S / player.axis.unit_s;
@@ -391,7 +394,8 @@ export class RunView {
  * @param {Run} run
  */
 export function firstEvent({ markers, count, ending }) {
-  const seq = Number(urlValue("event")) || markers.violation?.seq || markers.by.election[0] || count;
+  const failed = markers.violation ?? markers.failure;
+  const seq = Number(urlValue("event")) || failed?.seq || markers.by.election[0] || count;
   return ending || seq < count ? seq : 0;
 }
 

@@ -11,11 +11,14 @@ import { Elections } from "./elections.js";
  *   string}} Events
  */
 /** @typedef {{invariant: string, time: number, sentence: string, seq: number}} Violation */
+/** @typedef {{problem: string, time: number, seq: number}} Failure */
 
 const FAULT_KINDS = new Set(["fault", "crash", "pause", "resume", "error", "halt", "wipe", "memory"]);
 const HIGHLIGHT_KINDS = new Set([...FAULT_KINDS, "start", "restore"]);
 const PRECISION_S = 1e-6; // precision of a violation's time in the trace
 const VIOLATION = /^invariant (.+?), at ([\d.]+) s: (.*)$/s;
+const LATER = "later in this run: "; // starts the reason in a part of a long trace
+const STATE = ". State: "; // precedes the servers' states in a reason
 
 export class TimelineMarkers {
   /**
@@ -34,6 +37,8 @@ export class TimelineMarkers {
   };
   /** @type {Violation | null} */
   violation = null;
+  /** The scenario's own check that ended the run, such as a condition. @type {Failure | null} */
+  failure = null;
   elections = new Elections();
   /** Dropped messages, keyed by reason. @type {Map<string, number[]>} */
   lost = new Map();
@@ -146,10 +151,13 @@ export class TimelineMarkers {
    * first event at that time whose kind the invariant watches and whose server the message mentions.
    * @param {import("../trace/trace_format.js").Ending} ending @param {Events} run
    */
-  end({ reason }, run) {
+  end({ reason, verdict }, run) {
     const [, invariant, time, sentence] = VIOLATION.exec(reason) ?? [];
     const watched = INVARIANTS.find(({ name }) => name === invariant)?.watches;
-    if (!watched) return;
+    if (!watched) {
+      if (verdict === "violated" && reason && !reason.startsWith(LATER)) this.#addFailure(reason, run);
+      return;
+    }
     let seq = run.seqAt(Number(time) + PRECISION_S);
     for (let candidate = seq; run.time(candidate) > Number(time) - PRECISION_S && candidate > 0; candidate--) {
       if (watched.includes(run.kind(candidate)) && sentence.includes(run.node(candidate))) seq = candidate;
@@ -157,6 +165,13 @@ export class TimelineMarkers {
     this.violation = { invariant, time: run.time(seq), sentence, seq };
     this.by.violation.push(seq);
     if (this.by.interesting.at(-1) !== seq) this.by.interesting.push(seq);
+  }
+
+  /** A failed check ends the run, so it follows the last event. @param {string} reason @param {Events} run */
+  #addFailure(reason, run) {
+    const seq = run.seqAt(Infinity);
+    this.failure = { problem: reason.split(STATE)[0], time: run.time(seq), seq };
+    this.by.violation.push(seq);
   }
 
   /** Discard the markers up to and including this event. @param {number} first */
