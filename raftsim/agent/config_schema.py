@@ -12,7 +12,7 @@ from raftsim.agent import config_values as checks
 from raftsim.agent.address_templates import expand_templates
 from raftsim.agent.config_ignored_keys import ENTERPRISE, NO_GOSSIP
 from raftsim.network.addresses import HTTP_PORT, MAX_PORT, RPC_PORT
-from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
+from raftsim.server.peer_messages import OLDEST_STORED_PROTOCOL, PEER_PROTOCOL
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +122,7 @@ KEYS: Final[dict[str, Key]] = {
     "raftsim.servers": Key(checks.servers),
     "raftsim.join": Key(checks.boolean, default=False),
     "raftsim.bootstrap_wait": Key(checks.duration),
-    "raftsim.peer_protocol": Key(checks.integer(OLDEST_PROTOCOL, PEER_PROTOCOL), default=PEER_PROTOCOL),
+    "raftsim.peer_protocol": Key(checks.integer(OLDEST_STORED_PROTOCOL, PEER_PROTOCOL), default=PEER_PROTOCOL),
     "raftsim.encrypt_verify": Key(checks.boolean, default=True),
     "raftsim.election_timeout_min": Key(checks.duration, default="500ms"),
     "raftsim.election_timeout_max": Key(checks.duration, default="1s"),

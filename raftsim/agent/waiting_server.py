@@ -91,7 +91,6 @@ class WaitingServer(Contacts):
             rng=Random(),
             settings=config.settings,
             node_settings=config.node_settings,
-            cluster_id="",
             history_id="",  # it has no history yet, and never registers a session
         )
         is_sole = startup.action is Action.SEARCH and settings.plan is not None and len(settings.plan.servers) == 1

@@ -9,7 +9,6 @@ from raftsim.http.errors import HttpError
 from raftsim.http.outcome_errors import failure_response
 from raftsim.http.request_response import Computation, HandlerResult, NodeRequest
 from raftsim.machine.base import Slices
-from raftsim.server import requests
 from raftsim.server.requests import OK, Outcome, Request, Returns
 
 
@@ -20,15 +19,7 @@ class Attempt:
     request: Request
 
 
-@dataclass(frozen=True, slots=True)
-class WithFallback:
-    """A request that earlier releases don't support, plus a fallback to send until all servers are upgraded."""
-
-    request: Request
-    older: Request
-
-
-Steps = Generator[Request | Attempt | WithFallback | Computation, Outcome, HandlerResult]
+Steps = Generator[Request | Attempt | Computation, Outcome, HandlerResult]
 
 
 def node_handler(handler: Callable[..., Steps]) -> Callable[..., HandlerResult]:
@@ -85,15 +76,11 @@ def _next(steps: Steps, outcome: Outcome | None) -> HandlerResult:
     resume = partial(_next, steps)
     if isinstance(request, Attempt):
         return NodeRequest(request.request, resume, renders_failures=True)
-    if isinstance(request, WithFallback):
-        return NodeRequest(request.request, resume, older=request.older)
     return NodeRequest(request, resume)
 
 
 def render_outcome(pending: NodeRequest, outcome: Outcome) -> HandlerResult:
     """Resume a handler with the node's `outcome`, and return its next result."""
-    if pending.older is not None and outcome.reason == requests.TOO_OLD:
-        return NodeRequest(pending.older, pending.render)
     if pending.renders_failures or outcome.kind == OK:
         return pending.render(outcome)
     return failure_response(outcome)

@@ -81,7 +81,6 @@ def _last_voter(non_voters: Sequence[tuple[str, str]]) -> str:
 
 def _too_old(needed: int, servers: Sequence[str]) -> str:
     outdated = ", ".join(servers)
-    # Scenario files of earlier releases match on "it takes peer protocol N on every server".
     return (
         f"request rejected, nothing was changed: it takes peer protocol {needed} on every server to use this feature, "
         f"so upgrade {outdated} first"

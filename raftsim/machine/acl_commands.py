@@ -2,10 +2,6 @@
 
 A command consists of PREFIX followed by a MessagePack tuple. The tuple holds the command's kind and then its fields, in
 the order given in `_FIELDS`.
-
-Releases that use peer protocol 7 create tokens with "create-token" and change roles unconditionally. Their logs contain
-those commands, and servers keep proposing them until every member supports the newer commands
-(server/rolling_upgrades.py).
 """
 
 import re
@@ -28,8 +24,6 @@ DELETE: Final = "delete-tokens"
 PUT_POLICY: Final = "put-policy"
 DELETE_POLICIES: Final = "delete-policies"
 IF_UNCHANGED: Final = "if-unchanged"
-# The peer protocol version that introduced each kind of command. Kinds in the oldest version are omitted.
-SINCE: Final = {ADD: 8, IF_UNCHANGED: 8}
 
 MAX_NAME_CHARS: Final = 256  # applies to token names and policy descriptions
 MAX_POLICIES_PER_TOKEN: Final = 64

@@ -95,10 +95,11 @@ class WithAcl:
         table = self._table
         return replace(table, policies=dict(table.policies), tokens=dict(table.tokens))
 
-    def check_command(self, data: bytes) -> int | None:
+    def check_command(self, data: bytes) -> str | None:
         if not data.startswith(PREFIX):
             return self._machine.check_command(data)
-        return acl_commands.SINCE.get(acl_commands.decode(data)[0])
+        acl_commands.decode(data)
+        return None
 
     def token_lifetimes(self) -> list[tuple[str, int, int]]:
         """Return (accessor, creation time, expiration time) for each expiring token, in Unix nanoseconds."""

@@ -17,6 +17,7 @@ from typing import Any
 
 from raftsim.machine.acl_records import Views
 from raftsim.machine.base import (
+    REGISTRATION,
     InvalidRequest,
     Machine,
     Slices,
@@ -48,12 +49,12 @@ class Boundary:
         self._read_back = read_back_check(machine)
         self._decode_ahead = decoding_ahead(machine)
 
-    def check_command(self, data: bytes) -> int | None:
+    def check_command(self, data: bytes) -> str | None:
         try:
-            protocol = self._machine.check_command(data)
+            result = self._machine.check_command(data)
         except BaseException as error:  # noqa: BLE001 - `_refusal` passes interrupts on
             raise self._refusal("check_command", error) from None
-        return protocol if isinstance(protocol, int) else None
+        return REGISTRATION if result is REGISTRATION else None
 
     def decode_ahead(self, request: bytes | tuple[Any, ...], *, is_committed: bool) -> Slices[None]:
         """See `DecodeAhead`. It leaves a committed command's failure to `apply`, which stops the server."""

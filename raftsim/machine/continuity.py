@@ -20,7 +20,6 @@ from typing import Any, Final
 
 from raftsim.machine.autopilot_config import WithAutopilot
 from raftsim.machine.base import (
-    CONTINUITY_SINCE,
     InvalidRequest,
     LeaseKeeping,
     Machine,
@@ -47,7 +46,7 @@ _COMMAND_BYTES: Final = len(PREFIX) + _NUMBER_BYTES + 1
 class WithContinuity:
     """A `Machine` that adds `offset` to every log index. `keeper` is the inner state machine, if it can keep leases.
 
-    `upgraded` is whether a command of peer protocol 9 has been applied, after which no member can be older.
+    `upgraded` is whether snapshots have the header with the offset. The data of releases before 0.4.0 has none.
     `recoveries` is the number of the last forced recovery that has raised the offset.
     `watches` is told whenever the whole state is replaced.
     """
@@ -74,13 +73,13 @@ class WithContinuity:
         self._min_index = 0  # the lowest index for the announced restore, or 0 if there's none
         self._other_history = False  # whether the announced restore's archive may be from another history
 
-    def check_command(self, data: bytes) -> int | None:
+    def check_command(self, data: bytes) -> str | None:
         if not data.startswith(_OWN_COMMANDS):
             return self._machine.check_command(data)
         if data.startswith(RECOVERY_PREFIX):
             raise InvalidRequest("only the leader can record a recovery")
         decode_prepare_restore(data)
-        return CONTINUITY_SINCE
+        return None
 
     def apply(self, index: int, data: bytes) -> Any:
         if data.startswith(_NEW_COMMANDS):

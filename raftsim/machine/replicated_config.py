@@ -41,7 +41,7 @@ class ReplicatedConfig[C: Any]:
         self._prefix = kind.prefix
         self._machine = machine
 
-    def check_command(self, data: bytes) -> int | None:
+    def check_command(self, data: bytes) -> str | None:
         if not data.startswith(self._prefix):
             return self._machine.check_command(data)
         self._kind.decode(data)

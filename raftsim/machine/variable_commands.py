@@ -31,7 +31,6 @@ ACQUIRE: Final = "acquire"
 RELEASE: Final = "release"
 EXPIRE: Final = "expire"
 PARTS: Final = {PUT_LOCKED: 7, ACQUIRE: 8, RELEASE: 5, EXPIRE: 6}  # tuple length of each kind of lock command
-LOCKS_SINCE: Final = 7  # the peer protocol that introduced locks
 
 MIN_TTL_NS: Final = 10 * 10**9
 MAX_TTL_NS: Final = 24 * 3600 * 10**9
@@ -82,7 +81,7 @@ def expire_command(namespace: str, path: str, time_ns: int, lease: Lease) -> byt
 
 
 @lru_cache(maxsize=64)
-def check_command(data: bytes) -> int | None:
+def check_command(data: bytes) -> None:
     """Validate a command (see `Machine.check_command`).
 
     This is cached like `decode_command`, because the leader validates a forwarded command a second time.
@@ -98,13 +97,11 @@ def check_command(data: bytes) -> int | None:
         check_put(namespace, path, items)
     elif command[0] in PARTS:
         check_lock_command(command)
-        return LOCKS_SINCE
     else:
         _, namespace, path, cas = command
         if not (type(namespace) is type(path) is str and _is_cas(cas)):
             raise _not_a_command()
         variable_validation.check_delete(namespace, path)
-    return None
 
 
 def decode_untrusted(data: bytes) -> tuple[Any, ...]:

@@ -21,7 +21,7 @@ from raftsim.network.discovery_request import addresses_of, request_discovery
 from raftsim.network.peer_streams import FrameReader, NoResponse, require_certificate
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.ports import TlsPorts
-from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey, KeyChallenge, KeyMismatch
+from raftsim.network.wire.cluster_key import CLOSED_MESSAGE, NO_KEY, ClusterKey, KeyChallenge, KeyMismatch
 from raftsim.network.wire.discovery_messages import (
     Answer,
     DiscoveryRequest,
@@ -32,6 +32,7 @@ from raftsim.network.wire.discovery_messages import (
 from raftsim.network.wire.foreign_protocols import ForeignProtocol
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.network.wire.handshake import read_hello
+from raftsim.network.wire.refusal import OldPeer, encode_refusal
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Discovery
 from raftsim.server.discovery_view import Decision, DiscoveryView
@@ -248,6 +249,9 @@ class DiscoveryPort:
                 await writer.wait_closed()
         except KeyMismatch as mismatch:
             self._warnings.warn("{}:{}".format(*writer.get_extra_info("peername")), str(mismatch))
+        except OldPeer as old:
+            self._warnings.warn("{}:{}".format(*writer.get_extra_info("peername")), str(old))
+            writer.write(encode_refusal(CLOSED_MESSAGE if self._key.is_closed else str(old)))
         except ForeignProtocol as foreign:
             host, port = writer.get_extra_info("peername")[:2]
             self._warnings.warn(f"{host}:{port}", foreign.at_rpc_port(self._api_url))

@@ -39,9 +39,8 @@ class IdentityClaims:
             own_hello.info,
             own_hello.cluster_id,
             process=own_hello.process,
-            coordinated=True,
             history=own_hello.history,
-            reported_stage=LEADERLESS,  # an empty server at the old address must query this one before it joins
+            stage=LEADERLESS,  # an empty server at the old address must query this one before it joins
         )
         self._request = DiscoveryRequest(own_view, indirect=True)
         self._tls = tls

@@ -197,6 +197,9 @@ class Inbound(Connection):
         except ForeignProtocol as foreign:
             self.transport.write(foreign.response(self._port.api_url))
             self.refuse(foreign.at_rpc_port(self._port.api_url))
+        except refusal.OldPeer as old:
+            self.transport.write(encode_refusal(cluster_key.CLOSED_MESSAGE if self.key.is_closed else str(old)))
+            self.refuse(str(old), persistent=True)
         except ProtocolViolation as violation:
             self.refuse(str(violation), persistent=isinstance(violation, refusal.OtherCluster))
 
@@ -272,6 +275,8 @@ class Inbound(Connection):
         own_hello = handshake.encode_hello(self.own_hello)
         try:
             hello = handshake.accept_hello(payload, self.own_hello)
+        except refusal.OldPeer:
+            raise
         except ProtocolViolation:
             # The Hello lets the peer work out why it was rejected.
             self.transport.write(encode_refusal(cluster_key.CLOSED_MESSAGE) if self.key.is_closed else own_hello)

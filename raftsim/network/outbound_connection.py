@@ -40,7 +40,7 @@ class Outbound(Connection):
                     self._take(payload)
                     continue
                 refusal.unpack_unless_refused(payload)
-                if not (self._is_accepted and self._peer_hello.reads_urgent):
+                if not self._is_accepted:
                     raise ProtocolViolation("the peer sent unexpected data after its hello on a one-way link")
                 self._deliver_urgent(self._peer_hello, payload)
         except ProtocolViolation as violation:

@@ -127,7 +127,7 @@ class Link:
                 if now_s - last_fast_redial_s >= wait_s:
                     last_fast_redial_s = now_s
                     continue
-            except refusal.OtherCluster as error:
+            except (refusal.OtherCluster, refusal.OldPeer) as error:
                 self._port.warnings.warn_persistent(f"{self.peer_id!r} at {self.address}", str(error))
                 self._on_rejected(self.peer_id, error)
             except (ProtocolViolation, TlsError) as error:

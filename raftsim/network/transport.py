@@ -89,7 +89,6 @@ class TcpNetwork:
             region,
             self.process,
             history=history,
-            reads_urgent=True,
             incarnation=incarnation,
             is_empty_founder=is_empty_founder,
         )
@@ -186,7 +185,7 @@ class TcpNetwork:
                 transport.write(frame)
                 return True
             if isinstance(message, Append):
-                return False  # The peer may run an earlier release, which would answer it like an ordinary heartbeat.
+                return False  # It would only wait behind the data that it's meant to overtake.
         size = len(frame)
         limit = self._limits.max_frame_bytes
         if size > limit and isinstance(message, RelayReply):
@@ -205,7 +204,7 @@ class TcpNetwork:
     def _urgent_transport(self, peer_id: str) -> asyncio.Transport | None:
         """Return the transport for urgent messages to this peer, or None if they wouldn't be sent immediately."""
         connection = self._listener.connection_from(peer_id)
-        if connection is None or not connection.peer_hello.reads_urgent:
+        if connection is None:
             return None
         transport = connection.transport
         return None if transport.is_closing() or transport.get_write_buffer_size() else transport

@@ -21,6 +21,7 @@ from raftsim.scenario.library import find
 from raftsim.scenario.live.on_product import on_product
 from raftsim.scenario.live.premises import skip_reason
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.old_protocols import protocol_problem
 from raftsim.scenario.tiers import tier_problem
 
 
@@ -46,7 +47,9 @@ def load_all(
         except BadScenario as error:
             problems += error.lines()
             continue
-        if on:
+        if reason := protocol_problem(scenario):
+            problems.append(f"{scenario.file}: error: {reason}")
+        elif on:
             scenario = on_product(scenario, on)
             if reason := skip_reason(scenario):
                 problems.append(f"{scenario.file}: error: {reason}")

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from raftsim.base.tiers import AGENT
 from raftsim.scenario.language import INLINE_PREFIX
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.old_protocols import protocol_problem
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.fault_actions import Hold
 from raftsim.scenario.steps.scenario_parts import all_steps
@@ -40,6 +41,8 @@ def initial_ids(scenario: Scenario, seed: int) -> dict[str, str]:
 
 def tier_problem(scenario: Scenario) -> str:
     """Return why the scenario can't run in its tier, or "" if it can."""
+    if problem := protocol_problem(scenario):
+        return problem
     if scenario.tier != AGENT:
         return ""
     if sys.platform == "emscripten":

@@ -5,7 +5,7 @@ Its limits are in `node_settings.py`, and `machine_layers.py` wraps its state ma
 subject:
 
 - requests: `requests.py` and `result_types.py` define them, and `request_router.py` routes them, using
-  `pending_requests.py`, `leader_forwarding.py`, `read_requests.py`, `catch_up.py`, `session_binding.py`, and
+  `pending_requests.py`, `leader_forwarding.py`, `read_requests.py`, `catch_up.py`, and
   `membership_requests.py`. `acl_replay.py` checks a token while there's no leader, and `large_requests.py` decodes a
   plain class's large calls.
 - forming a cluster: `discovery.py`, `discovery_view.py`, `found_members.py`, `planned_discovery.py`, `cluster_id.py`,
@@ -15,7 +15,7 @@ subject:
 - membership: `member_records.py` gathers the evidence from `reachability.py`, `follower_links.py`, and
   `server_health.py`. `membership_planner.py` decides on automatic changes, and `autopilot.py` requests them.
   `request_planner.py` decides on each request, `change_wait.py` has its state, and `change_alarm.py` says when to
-  decide again. `joining.py` and `unrecorded_removal.py` are the joining server's side.
+  decide again. `joining.py` is the joining server's side.
 - the leader's other work: `leader_duties.py` runs `lock_expiry.py`, `token_expiry.py`, `restore_expiry.py`,
   `root_key_activation.py`, `initial_config.py`, and `initial_state.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`

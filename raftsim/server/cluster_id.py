@@ -18,11 +18,6 @@ def new_cluster_id(initial_servers: Iterable[Server], nonce: str) -> str:
     return short_digest(f"{_listing(initial_servers)}{nonce}\n")
 
 
-def legacy_cluster_id(initial_servers: Iterable[Server]) -> str:
-    """Return the ID that releases before 0.3.0 compute. It's the same for every bootstrap of these servers."""
-    return short_digest(_listing(initial_servers))
-
-
 def cluster_conflict(peer_name: str, peer_cluster_id: str, own_cluster_id: str) -> str:
     """Return why this server must not connect to a peer, or "" if both belong to the same cluster.
 

@@ -30,18 +30,15 @@ class DiscoveryView:
       sends them if its configuration lists them.
     - `regional`: the server itself, followed by some servers in other regions.
     - `process`: a random string that is unique to the process.
-    - `coordinated`: whether the server lets a coordinator choose the cluster ID.
+    - `coordinated`: always true. A server with 0.6.0 treats a view without it as one from 0.2.0.
     - `has_term`: whether its cluster has held an election.
     - `history`: a member's history.
-    - `reported_stage`: see `stage`.
+    - `stage`: one of the stages above.
     - `configured_id`: the cluster ID in an undecided server's configuration.
     - `started`: the initial servers that a member knows to have run before the first election (initial_disks.py).
     - `incarnation`: the incarnation of its disk (raft/disk_incarnation.py).
     - `first_disks`: replaces `first` if the initial configuration lists incarnations. An earlier release would build a
       different first entry from `first`.
-
-    Releases before 0.3.0 don't send `coordinated` and the later fields. Releases before 0.4.0 don't send `history` and
-    the later fields, and releases before 0.5.0 don't send the last two.
     """
 
     info: PeerInfo
@@ -52,10 +49,10 @@ class DiscoveryView:
     first: tuple[tuple[str, str], ...] = ()
     regional: tuple[RegionServer, ...] = ()
     process: str = ""
-    coordinated: bool = False
+    coordinated: bool = True
     has_term: bool = False
     history: History | None = None
-    reported_stage: str = ""
+    stage: str = READY
     configured_id: str = ""
     started: InitialDisks = ()
     incarnation: int = 0
@@ -71,27 +68,13 @@ class DiscoveryView:
         return not self.cluster_id and len(self.first) == 1
 
     @property
-    def stage(self) -> str:
-        """The server's stage. An earlier release doesn't report its leader, so it's assumed to have one if it can."""
-        if self.reported_stage:
-            return self.reported_stage
-        if not self.cluster_id:
-            return READY
-        if self.has_term:
-            return LED
-        if self.has_initial_server(self.info.id):
-            return BOOTSTRAPPING
-        # The server was added later or has compacted its log. If it reports terms, it hasn't seen one yet.
-        return LEADERLESS if self.coordinated else LED
-
-    @property
     def known_history(self) -> History:
-        """A member's history, including the one that an earlier release implies."""
+        """A member's history."""
         return self.history or History(self.cluster_id)
 
     @property
     def region(self) -> str:
-        """The server's region, or "" if its release is too old to report it."""
+        """The server's region, or "" if it reports none."""
         return self.regional[0].region if self.regional else ""
 
     def has_initial_server(self, id: str) -> bool:

@@ -12,37 +12,34 @@ from itertools import combinations
 from math import inf
 
 from raftsim.server.failure_detector import SILENCE_S, FailureDetector
-from raftsim.server.peer_messages import REMOVALS_SINCE, Ping
+from raftsim.server.peer_messages import Ping
 
 Link = tuple[str, str]  # two IDs, in sorted order
 
 
 @dataclass(frozen=True, slots=True)
 class LinkEvidence:
-    """When each link last failed and last worked. `probed` has the members that respond to this server's probes."""
+    """When each link last failed and last worked."""
 
     failed_at: Mapping[Link, float] = field(default_factory=dict)
     worked_at: Mapping[Link, float] = field(default_factory=dict)
-    probed: Collection[str] = ()
 
     def broken(self, ids: Collection[str], proof_since: float = -inf) -> list[Link]:
         """Return the broken links among `ids`.
 
-        With `proof_since`, a link that can be probed is also treated as broken until it has worked after that time.
+        With `proof_since`, a link is also treated as broken until it has worked after that time.
         """
         return [link for link in combinations(sorted(ids), 2) if self._is_broken(link, proof_since)]
 
     def _is_broken(self, link: Link, proof_since: float) -> bool:
         worked_at = self.worked_at.get(link, -inf)
-        can_probe = link[0] in self.probed and link[1] in self.probed
-        return worked_at < self.failed_at.get(link, -inf) or (can_probe and worked_at < proof_since)
+        return worked_at < max(self.failed_at.get(link, -inf), proof_since)
 
 
 class FollowerLinks:
     """Collects the evidence. Every server keeps the reports, so that a new leader starts with them."""
 
-    def __init__(self, own_id: str, detector: FailureDetector) -> None:
-        self._own_id = own_id
+    def __init__(self, detector: FailureDetector) -> None:
         self._detector = detector
         self._reports: dict[str, tuple[tuple[str, ...], float]] = {}  # each member's last `Ping.silent`, and its time
         self._worked_at: dict[Link, float] = {}
@@ -63,7 +60,7 @@ class FollowerLinks:
         """Forget the probes of former members."""
         self._worked_at = {link: at for link, at in self._worked_at.items() if all(id in members for id in link)}
 
-    def evidence(self, members: Collection[str], now: float) -> LinkEvidence:
+    def evidence(self, now: float) -> LinkEvidence:
         detector = self._detector
         failed_at: dict[Link, float] = {}
         for reporter, (silent, reported_at) in self._reports.items():
@@ -71,12 +68,7 @@ class FollowerLinks:
                 if now - reported_at <= SILENCE_S and all(detector.was_up(end, reported_at) for end in (reporter, id)):
                     link = _link(reporter, id)
                     failed_at[link] = max(failed_at.get(link, -inf), reported_at)
-        probed = {id for id in members if self._has_probes(id) and self._has_probes(self._own_id)}
-        return LinkEvidence(failed_at, self._worked_at, probed)
-
-    def _has_probes(self, id: str) -> bool:
-        info = self._detector.roster.info(id)
-        return info is not None and info.peer_protocol >= REMOVALS_SINCE
+        return LinkEvidence(failed_at, self._worked_at)
 
 
 def _link(first: str, second: str) -> Link:

@@ -43,10 +43,7 @@ class FoundMembers:
 
     def _join_running_cluster(self) -> Decision | None:
         members = self._views.values()
-        # Before 0.3.0, a running cluster looks like a new one.
-        led = [
-            view for view in members if view.stage == LED or not (view.coordinated or self._awaits_this_server(view))
-        ]
+        led = [view for view in members if view.stage == LED]
         current = [view for view in led if not any(_supersedes(other, view) for other in members)]
         if len({view.known_history for view in current}) != 1:
             return None

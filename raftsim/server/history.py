@@ -4,8 +4,8 @@ Raft assumes that two entries with the same index and term are identical, and th
 Both hold only within one history. Every bootstrap and every forced recovery (peers.json) starts a new history, and
 servers with different histories reject each other. Unlike the cluster ID, a history's ID can't be configured.
 
-A bootstrap gives its history the same ID that it generates for the cluster (cluster_id.py). Releases before 0.4.0 know
-only the cluster ID, so their servers and data belong to the history with that ID.
+A bootstrap gives its history the same ID that it generates for the cluster (cluster_id.py). Releases before 0.4.0
+stored only the cluster ID, so their data belongs to the history with that ID.
 """
 
 from collections.abc import Sequence
@@ -89,10 +89,7 @@ def recovered_hard_state(hard: HardState, recovery: Recovery) -> HardState:
 def peer_conflict(
     peer_name: str, peer_cluster_id: str, peer_history: History | None, own_cluster_id: str, own_history: History | None
 ) -> str:
-    """Return why this server must not connect to a peer, or "" if both have the same cluster and history.
-
-    A history is None if the server runs a release before 0.4.0.
-    """
+    """Return why this server must not connect to a peer, or "" if both have the same cluster and history."""
     if conflict := cluster_conflict(peer_name, peer_cluster_id, own_cluster_id):
         return conflict
     theirs = peer_history or History(peer_cluster_id)
@@ -101,11 +98,6 @@ def peer_conflict(
         return ""
     name = printable(peer_name)
     mismatch = f"{name} has history {theirs.id!r}, but this server has {ours.id!r}"
-    if peer_history is None:
-        return (
-            f"{name} runs a release before 0.4.0, which can't join history {ours.id!r}. Stop it, upgrade it, move its "
-            "data directory aside, and restart it"
-        )
     if theirs.recoveries != ours.recoveries:
         stale = name if theirs.recoveries < ours.recoveries else "this server"
         return (

@@ -6,7 +6,7 @@ The server then takes a snapshot and drops the log before it, so that a new memb
 field, it waits for a new command, so that until then a rollback undoes whatever the new version's replay did.
 
 Both steps wait while a member is known to run 0.6.0. A member that has never connected doesn't count. If it's too old,
-it stops at the command.
+it's rejected in discovery, or stops at the command if it's already past that.
 """
 
 from typing import Final
@@ -59,6 +59,10 @@ class InitialState:
     def is_due(self) -> bool:
         """Return whether a leader must apply the initial state before it reads or changes the state."""
         return self._defaults.are_unused and not self._gate.has_member_before(INITIAL_STATE_SINCE)
+
+    def may_be_stored(self) -> bool:
+        """Return whether the log or a snapshot may have data that a server with 0.6.0 can't read."""
+        return not (self._defaults.are_unused or self._gate.has_member_before(INITIAL_STATE_SINCE))
 
     def has_work(self) -> bool:
         """Return whether the entries that were just applied may need another turn."""

@@ -6,8 +6,6 @@ from typing import Final
 from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import SILENCE_S
 from raftsim.server.ports import Clock
-from raftsim.server.rolling_upgrades import UpgradeGate
-from raftsim.server.unrecorded_removal import UnrecordedRemoval
 
 # A refused server keeps asking, because an operator may have added it back while the leader couldn't reach it.
 _REFUSED_WAIT_S: Final = 30.0
@@ -16,19 +14,18 @@ _REFUSED_WAIT_S: Final = 30.0
 class Standing:
     """Tracks whether this server should ask to join its cluster."""
 
-    def __init__(self, raft: Raft, clock: Clock, dead_after_s: float, gate: UpgradeGate) -> None:
+    def __init__(self, raft: Raft, clock: Clock, dead_after_s: float) -> None:
         self._raft = raft
         self._clock = clock
         self._long_stall_s = max(dead_after_s - SILENCE_S, dead_after_s / 2)
         self._refused_at = -inf
-        self._unrecorded_removal = UnrecordedRemoval(raft, gate)
 
     @property
     def may_ask(self) -> bool:
         """Whether this process may ask to join without an operator's request."""
         now = self._clock.now()
         is_refused = self._raft.leader_contact < self._refused_at and now < self._refused_at + _REFUSED_WAIT_S
-        return not (is_refused or self.is_stalled(now) or self._unrecorded_removal.keeps_out)
+        return not (is_refused or self.is_stalled(now))
 
     @property
     def should_ask(self) -> bool:
@@ -56,10 +53,3 @@ class Standing:
     def is_stalled(self, now: float) -> bool:
         """Return whether the disk has been stalled for about as long as it takes to declare a server dead."""
         return self._raft.durable.stalled(now) > self._long_stall_s
-
-    def config_changed(self, now: float) -> None:
-        self._unrecorded_removal.config_changed(now)
-
-    def tick(self, now: float) -> None:
-        """Call this with every round of pings."""
-        self._unrecorded_removal.tick(now, is_stalled=self.is_stalled(now))

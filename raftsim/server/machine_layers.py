@@ -5,7 +5,6 @@ From the inside out, they are:
 - `Boundary`, which guards against the errors of a custom state machine
 - `WithAutopilot`, which holds the autopilot and scheduler configurations
 - `WithAcl`, which holds tokens, policies, and root keys
-- `OldProtocolMachine`, if the server imitates an earlier release
 - `WithContinuity`, which keeps indexes and leases valid across a restore or a forced recovery
 """
 
@@ -30,8 +29,6 @@ from raftsim.machine.sessions import Sessions
 from raftsim.machine.standard import is_standard, report_to
 from raftsim.machine.watches import Watches
 from raftsim.server.change_events import Events
-from raftsim.server.peer_messages import PEER_PROTOCOL
-from raftsim.server.rolling_upgrades import OldProtocolMachine
 
 
 class MachineLayers:
@@ -43,17 +40,14 @@ class MachineLayers:
     def __init__(
         self,
         machine: Machine,
-        peer_protocol: int,
         listener: Listener | None,
         on_error: OnError | None,
         *,
         copies_results: bool,
     ) -> None:
-        is_old = peer_protocol < PEER_PROTOCOL
         self.is_standard = is_standard(machine)
         self.locks = leasing(machine)
-        # Bulk replay bypasses the layers, and OldProtocolMachine has to check every entry.
-        self.replay = machine.replay if isinstance(machine, Sessions) and not is_old else None
+        self.replay = machine.replay if isinstance(machine, Sessions) else None
         self.prepare_to_apply: Callable[[], bool] = apply_preparation(machine)
         self.check_class_snapshot: SnapshotCheck | None = snapshot_check(machine)
 
@@ -67,9 +61,8 @@ class MachineLayers:
         self.acl = WithAcl(self.autopilot, watches)
         if listener is not None:
             self.listen(listener)
-        versioned: Machine = OldProtocolMachine(self.acl, self.locks, peer_protocol) if is_old else self.acl
         configs = self.autopilot if self.is_standard else None
-        self.continuity = WithContinuity(versioned, lease_keeping(machine), watches, configs=configs)
+        self.continuity = WithContinuity(self.acl, lease_keeping(machine), watches, configs=configs)
 
     def listen(self, listener: Listener) -> None:
         """Report the layers' changes to `listener`. The wrapped state machine reports its own."""

@@ -93,7 +93,7 @@ class MemberRecords:
 
     def links(self, now: float) -> LinkEvidence:
         """Return what's known about the links between the followers."""
-        return self._reachability.links.evidence(self._raft.progress, now)
+        return self._reachability.links.evidence(now)
 
     def sample(self, now: float) -> dict[str, MemberRecord]:
         """Return the current records, and measure from them how long each member's health stays the same."""

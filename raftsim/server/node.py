@@ -13,7 +13,8 @@ from typing import Final
 
 from raftsim.machine.base import Listener, Machine, snapshot_spacing
 from raftsim.machine.boundary import OnError
-from raftsim.machine.class_defaults import class_defaults
+from raftsim.machine.class_defaults import INITIAL_STATE_SINCE, class_defaults
+from raftsim.machine.continuity import RECOVERY_SINCE
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, InstallReply, Message, TimeoutNow, Vote, VoteReply
@@ -57,7 +58,6 @@ from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import REFUSED, Outcome, Relay, RelayReply, Request
 from raftsim.server.rolling_upgrades import UpgradeGate
 from raftsim.server.roster import Roster
-from raftsim.server.session_binding import SessionBinding
 from raftsim.server.snapshot_restore import SnapshotRestore
 from raftsim.server.urgent_heartbeats import UrgentHeartbeats
 from raftsim.trace.events import APPLY, COMMIT, CONFIG, MEMORY, READ, RESTORE, ROLE, ROLLBACK, SEND, SYNCED, WRITE
@@ -90,7 +90,6 @@ class Node:
         rng: Random,
         settings: Settings,
         node_settings: NodeSettings,
-        cluster_id: str,
         history_id: str,
         recovery: Recovery | None = None,
         observer: Observer | None = None,
@@ -115,9 +114,7 @@ class Node:
         self.latencies = LatencySamples(raft)
 
         # The state machine
-        self.layers = MachineLayers(
-            machine, info.peer_protocol, listener, on_machine_error, copies_results=copies_results
-        )
+        self.layers = MachineLayers(machine, listener, on_machine_error, copies_results=copies_results)
         self.continuity = self.layers.continuity
         self.applied_index = 0
         self.apply_to = 0  # the highest index known to be committed
@@ -135,19 +132,19 @@ class Node:
 
         # The members
         detector = self.failure_detector = FailureDetector(info, raft, Roster(info))
-        self.gate = UpgradeGate(raft, self.continuity, self.layers.locks, detector.roster.known)
+        self.gate = UpgradeGate(raft, detector.roster.known)
         self.fresh_indexes = FreshIndexes(raft, self.continuity, clock, detector.roster.known, recovery)
         is_class = class_defaults(machine) is not None
         self.initial_state = (
             InitialState(raft, machine, self.continuity, self.gate, self.compaction, clock) if is_class else None
         )
-        self.standing = Standing(raft, clock, node_settings.dead_after_s, self.gate)
+        self.standing = Standing(raft, clock, node_settings.dead_after_s)
         self.reachability = Reachability(info, raft, network, detector, self.standing)
         config = self.layers.autopilot
         self.records = MemberRecords(raft, config, clock, detector, self.reachability, node_settings.dead_after_s)
 
         # Requests from clients, and from this server as the leader
-        self.router = self._new_router(node_settings, first_number, history_id, cluster_id)
+        self.router = self._new_router(node_settings, first_number, history_id)
         submit = self.router.submit_decision
         self.autopilot = Autopilot(raft, config, clock, self.records, node_settings, submit, self._observe)
         self.duties = LeaderDuties(raft, self.layers, self.autopilot, self.restore_buffer, clock, node_settings, submit)
@@ -227,6 +224,15 @@ class Node:
         """
         self.router.clients_gone(callbacks)
 
+    def version_conflict(self, info: PeerInfo) -> str:
+        """Return why an empty server is too old to join, or "" if it could read this cluster's data."""
+        needed = RECOVERY_SINCE if self.continuity.recoveries else 0
+        if self.initial_state is not None and self.initial_state.may_be_stored():
+            needed = INITIAL_STATE_SINCE
+        if info.peer_protocol >= needed:
+            return ""
+        return f"this cluster's data needs peer protocol {needed}, so upgrade the joining server to {self.info.build}"
+
     def request_snapshot(self, done: Callable[[Outcome], None]) -> None:
         """Take a snapshot of every applied entry, and call `done` with its index once it's durable."""
         self.compaction.request(self.applied_index, done)
@@ -266,7 +272,6 @@ class Node:
         """Ping the peers. Call this every PING_INTERVAL_S (see failure_detector.py)."""
         now = self.clock.now()
         self.failure_detector.ping(self.network, self.links.addresses, now)
-        self.standing.tick(now)
         self.autopilot.check_early(now)
         self._turn_if_due()
 
@@ -368,8 +373,6 @@ class Node:
                     self.router.rolled_back(event)
                 elif isinstance(event, RoleChanged):
                     interrupted = True
-                elif isinstance(event, ConfigChanged):
-                    self.standing.config_changed(self.clock.now())
             if interrupted:
                 if self.raft.role == LEADER:
                     self.catch_up.leader_found(self.raft.commit)
@@ -462,7 +465,7 @@ class Node:
 
     # Wiring up requests
 
-    def _new_router(self, settings: NodeSettings, first_number: int, history_id: str, cluster_id: str) -> RequestRouter:
+    def _new_router(self, settings: NodeSettings, first_number: int, history_id: str) -> RequestRouter:
         detector = self.failure_detector
         local_handlers: LocalHandlers = {
             requests.ReadStatus: self._read_status,
@@ -482,10 +485,9 @@ class Node:
             records=self.records,
             reachability=self.reachability,
             local_handlers=local_handlers,
-            gate=self.gate,
             detector=detector,
             catch_up=self.catch_up,
-            session_binding=SessionBinding(self.raft, self.continuity, detector.roster.known, history_id, cluster_id),
+            history_id=history_id,
             fresh_indexes=self.fresh_indexes,
             initial_state=self.initial_state,
             decode_ahead=self.layers.decode_ahead,

@@ -17,7 +17,7 @@ Invariants:
 from collections.abc import Generator, Iterable, Iterator
 from typing import Final
 
-from raftsim.machine.base import CONTINUITY_SINCE, Machine, Slices
+from raftsim.machine.base import Machine, Slices
 from raftsim.machine.boundary import stop_at
 from raftsim.machine.continuity import prepare_restore_command
 from raftsim.machine.user_errors import MachineError
@@ -157,12 +157,11 @@ def restore_steps(
     saved_index: int,
     min_index: int = 0,
     same_history: bool = False,
-    peer_protocol: int = CONTINUITY_SINCE,
 ) -> Generator[Step, Outcome, Outcome]:
     """Yield the requests that restore `state`, which can be split into pieces of any size.
 
     Afterward, the indexes that clients see exceed `saved_index`, the index at which the state was saved, and are at
-    least `min_index`. If the receiving server emulates an older `peer_protocol`, it restores as that release did.
+    least `min_index`.
     Set `same_history` only if the state was saved in this cluster's history (machine/lease_merge.py). Otherwise,
     the leader also raises the indexes above those of the other history (fresh_indexes.py).
 
@@ -187,11 +186,10 @@ def restore_steps(
         if part_outcome.kind != OK or RestoreStep.value_of(part_outcome)["refused"]:
             return _refused_outcome(part_outcome)
         count += 1
-    if peer_protocol >= CONTINUITY_SINCE or min_index:
-        prepare = prepare_restore_command(lowest_index, same_history=same_history)
-        prepare_outcome = yield from _retry_until_known(Command(prepare))
-        if prepare_outcome.kind != OK:
-            return _refused_outcome(prepare_outcome)
+    prepare = prepare_restore_command(lowest_index, same_history=same_history)
+    prepare_outcome = yield from _retry_until_known(Command(prepare))
+    if prepare_outcome.kind != OK:
+        return _refused_outcome(prepare_outcome)
     # Don't retry, because a retry couldn't tell whether the first attempt took effect.
     end_outcome = yield _step(_END, restore_id, count)
     if end_outcome.kind != OK:

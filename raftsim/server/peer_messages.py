@@ -7,8 +7,19 @@ from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
 from raftsim.server.requests import Relay, RelayReply
 
 PEER_PROTOCOL: Final = 11  # the peer protocol version of this release (see rolling_upgrades.py)
-OLDEST_PROTOCOL: Final = 6  # the oldest version that is still supported
-REMOVALS_SINCE: Final = 10  # the version that introduced probes, and removal records in configurations
+OLDEST_RELEASE: Final = "0.6.0"  # the oldest release that can share a cluster with this one
+OLDEST_PROTOCOL: Final = 10  # that release's version
+OLDEST_STORED_PROTOCOL: Final = 6  # the oldest version that a saved scenario or configuration may have
+
+
+def emulation_problem(peer_protocol: int) -> str:
+    """Return why a server can't run with this `peer_protocol` setting, or "" if it can."""
+    if peer_protocol >= OLDEST_PROTOCOL:
+        return ""
+    return (
+        f"peer_protocol {peer_protocol} needs raftsim {OLDEST_RELEASE} to run. With this release, remove the setting, "
+        f"or set it to {OLDEST_PROTOCOL} or later"
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,9 +72,9 @@ class PeerInfo:
     bootstraps_alone: bool = False
 
     @property
-    def predates_removals(self) -> bool:
-        """Whether this release can't decode a removal record. One that only emulates an older protocol can."""
-        return self.peer_protocol < REMOVALS_SINCE and self.build.startswith(("0.1.", "0.2.", "0.3.", "0.4."))
+    def is_too_old(self) -> bool:
+        """Whether the server predates OLDEST_RELEASE. 0.5.0 has the same protocol, but doesn't tie votes to disks."""
+        return self.peer_protocol < OLDEST_PROTOCOL or self.build.startswith("0.5.")
 
     def moved_from(self, address: str) -> str | None:
         """Return this server's address if it should replace `address`. In Raft protocol 2, servers can't move."""

@@ -5,7 +5,6 @@ from dataclasses import replace
 from math import inf
 
 from raftsim.raft.config import Config
-from raftsim.server.cluster_id import legacy_cluster_id
 from raftsim.server.discovery import Discovery, describe_found_servers
 from raftsim.server.discovery_view import LEADERLESS, LED, READY, SEARCHING, Decision, DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
@@ -124,16 +123,7 @@ class PlannedDiscovery(Discovery):
         if view.stage not in (LEADERLESS, LED) and first and sorted(first) != sorted(self._planned):
             addresses = ", ".join(address for _, address in first)
             return f"{view.info.name} has different initial servers: {addresses}"
-        if reason := super()._ineligible_reason(view, asked):
-            return reason
-        # Before 0.3.0, a compacted log looks like the empty log of a server that joins during the bootstrap.
-        is_ambiguous = view.cluster_id and not view.coordinated and not first
-        if is_ambiguous and view.cluster_id not in (legacy_cluster_id(self._plan.servers), self._configured_id):
-            return (
-                f"{view.info.name} runs a release before 0.3.0 and doesn't report the initial servers of cluster "
-                f"{view.cluster_id!r}. If that cluster is running, upgrade that server"
-            )
-        return ""
+        return super()._ineligible_reason(view, asked)
 
     @property
     def _ignores_other_clusters(self) -> bool:

@@ -16,7 +16,7 @@ from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import SILENCE_S, FailureDetector
 from raftsim.server.follower_links import FollowerLinks, Link
 from raftsim.server.joining import Standing
-from raftsim.server.peer_messages import REMOVALS_SINCE, PeerInfo, Ping, Probe
+from raftsim.server.peer_messages import PeerInfo, Ping, Probe
 from raftsim.server.ports import Network
 
 
@@ -31,7 +31,7 @@ class Reachability:
         self._network = network
         self._detector = detector
         self._standing = standing
-        self.links = FollowerLinks(raft.id, detector)
+        self.links = FollowerLinks(detector)
         self._answers: dict[str, Probe] = {}  # each member's latest answer
         self._last_tick = -inf
         self._awake_since = -inf
@@ -90,8 +90,7 @@ class Reachability:
                 self._answers[probe.target] = probe
 
     def _send(self, peer: str, probe: Probe) -> None:
-        if self._info.peer_protocol >= REMOVALS_SINCE:
-            self._network.send(Ping(self._raft.id, peer, probe))
+        self._network.send(Ping(self._raft.id, peer, probe))
 
     def _answer(self, id: str) -> Probe | None:
         """Return a follower's answer to a probe, if that's the latest evidence in this term."""

@@ -35,7 +35,7 @@ class Regions:
     def merge(self, servers: Sequence[RegionServer], now: float) -> bool:
         """Record the servers listed in a discovery message, and return whether the sender is in this region.
 
-        The sender comes first in the list. Older releases don't support regions and list no servers.
+        The sender comes first in the list.
         """
         if not servers:
             return True
@@ -75,13 +75,7 @@ class Regions:
 
 
 def region_conflict(info: PeerInfo, region: str, own_region: str) -> str:
-    """Return why a server in `region` can't join a cluster in `own_region`, or "" if it can.
-
-    `region` is "" if the server's release doesn't send it. In that case, the region is taken from the end of the member
-    name.
-    """
-    if not region and not info.name.endswith(f".{own_region}"):
-        region = info.name.partition(".")[2]
+    """Return why a server in `region` can't join a cluster in `own_region`, or "" if it can."""
     if not own_region or region in ("", own_region):
         return ""
     name = info.name.removesuffix(f".{region}")

@@ -12,7 +12,6 @@ Invariants:
   an earlier process of the same server.
 """
 
-from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -38,10 +37,7 @@ BROKEN_LINK: Final = "broken link"
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """What the leader knows at `now`, when its configuration is committed.
-
-    `allows_removal_records` is the query of that name in rolling_upgrades.py.
-    """
+    """What the leader knows at `now`, when its configuration is committed."""
 
     leader: str
     config: Config
@@ -49,7 +45,6 @@ class Evidence:
     links: LinkEvidence
     now: float
     confirms_changes: bool
-    allows_removal_records: Callable[[Collection[str]], bool]
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +77,7 @@ def plan_request(
     return (
         _check_replaced_are_gone(changes, wait, evidence)
         or _check_successors(changes, wait, evidence)
-        or _with_removal_records(request, changes, wait, evidence)
+        or _with_removal_records(changes, wait, evidence)
     )
 
 
@@ -148,17 +143,12 @@ def _check_successors(changes: list[Change], wait: ChangeWait, evidence: Evidenc
     return Wait(keeps_place=True, links_to_probe=tuple(broken))
 
 
-def _with_removal_records(
-    request: MembershipRequest, changes: list[Change], wait: ChangeWait, evidence: Evidence
-) -> Wait | list[Change]:
+def _with_removal_records(changes: list[Change], wait: ChangeWait, evidence: Evidence) -> Wait | list[Change]:
     """Return `changes` with what the log should record about each removal.
 
     A requested removal keeps the member's process out, unless it's paused or isolated. That takes a while to detect.
     """
     dismissed = [evidence.records[change.id] for change in changes if change.cause == REQUESTED]
-    adds_old_release = isinstance(request, Join) and request.predates_removals
-    if adds_old_release or not evidence.allows_removal_records([record.id for record in dismissed]):
-        return [replace(change, cause="") for change in changes]
     dismissed = [record for record in dismissed if not _has_restarted_since_leaving(record, wait)]
     kept_out = {record.id: record.join_id for record in dismissed if _has_responded(record, wait)}
     if any(record.join_id and record.id not in kept_out and not record.is_unreachable for record in dismissed):

@@ -40,7 +40,7 @@ TRANSFERRING: Final = "transferring"  # another leadership transfer is in progre
 BUSY: Final = "busy"  # detail: the limit that was reached
 UNREACHABLE: Final = "unreachable"  # the request was never sent; detail: the leader's address
 INVALID: Final = "invalid"  # detail: what's wrong with the request
-# detail: {"needed": peer protocol version, "servers": members that lack it or have never been seen}.
+# From a leader with 0.6.0. detail: {"needed": peer protocol version, "servers": members that it has never seen}.
 TOO_OLD: Final = "too old"
 # A stale request reached a server whose state is incomplete (catch_up.py). detail: {"empty": whether it has no data}.
 NOT_CAUGHT_UP: Final = "not caught up"
@@ -219,14 +219,13 @@ class Join:
     value of None once the change is committed.
 
     Unless an operator is asking, `join_id` identifies the process that is. If that's the server itself, `removal` is
-    the `removal_of` the last refusal that it got, or 0. `predates_removals` is from the server's `PeerInfo`.
+    the `removal_of` the last refusal that it got, or 0.
     """
 
     id: str
     address: str
     join_id: str = ""
     removal: int | None = None
-    predates_removals: bool = False
 
 
 @dataclass(slots=True)
@@ -341,11 +340,6 @@ def join_failure(outcome: Outcome) -> str:
     """Return an error message for the outcome of a `Join`, or "" if it succeeded."""
     if outcome.kind == UNKNOWN:
         return f"the outcome is unknown, so the server may have been added: {outcome.reason}"
-    if outcome.reason == TOO_OLD:
-        return (
-            "nothing was changed: the joining server runs a release that can't read this cluster's record of a "
-            "removal, so upgrade it to 0.5.0 or later"
-        )
     return "" if outcome.kind == OK else f"nothing was changed: {outcome.reason}"
 
 

@@ -1,6 +1,5 @@
 """Activation of prepublished root keys. The leader's clock decides when a key's publish time has come."""
 
-from functools import partial
 from typing import Final
 
 from raftsim.machine import root_keys
@@ -8,7 +7,7 @@ from raftsim.machine.acl_commands import if_unchanged_command
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.root_keys import Keyring
 from raftsim.server.ports import Clock
-from raftsim.server.requests import TOO_OLD, Command, Outcome, Submit
+from raftsim.server.requests import Command, Submit
 
 SCAN_INTERVAL_S: Final = 1.0
 
@@ -36,11 +35,7 @@ class RootKeyActivation:
             return  # An RPC client can store any text under the keyring's name, and that must not stop the leader.
         if command is not None:
             conditional = if_unchanged_command(self._acl.query(("acl-policies",))["index"], command)
-            self._submit(Command(conditional), partial(self._retry_for_old_servers, command))
-
-    def _retry_for_old_servers(self, command: bytes, outcome: Outcome) -> None:
-        if outcome.reason == TOO_OLD:
-            self._submit(Command(command), lambda _: None)
+            self._submit(Command(conditional), lambda _: None)
 
 
 def _activation(keyring: Keyring, now_ns: int) -> bytes | None:

@@ -18,7 +18,6 @@ from typing import Any, Final
 
 from raftsim.server.peer_messages import Known, MemberInfo, PeerInfo
 from raftsim.server.ports import Network
-from raftsim.server.rolling_upgrades import as_read_by
 
 MAX_SEEN: Final = 1024  # maximum number of servers to remember
 
@@ -42,7 +41,6 @@ class Roster:
         A new server replaces other servers at its address. A member that has moved to the address doesn't, because the
         others may come back elsewhere.
         """
-        info = as_read_by(self._own_info, info)
         self._sent_versions.pop(info.id, None)
         if not is_member:
             self._prune_others_at(info)
@@ -77,11 +75,10 @@ class Roster:
 
     def merge(self, records: Iterable[Known]) -> None:
         """Merge records received from a peer."""
-        for record in records:
-            if record == self.known.get(record.info.id):
-                continue  # Peers send every record whenever one of them changes.
-            received = replace(record, info=as_read_by(self._own_info, record.info))
+        for received in records:
             known = self.known.get(received.info.id)
+            if received == known:
+                continue  # Peers send every record whenever one of them changes.
             if known is None or _precedence(received) > _precedence(known):
                 self._put(self._refute(received) if received.info.id == self._own_info.id else received)
 

@@ -398,7 +398,7 @@ class ComparedMachine:
         self._keeps_leases = keep
         self._restores_same_history = same_history
 
-    def check_command(self, data: bytes) -> int | None:
+    def check_command(self, data: bytes) -> str | None:
         try:
             return self._machine.check_command(data)
         except USER_ERRORS as error:

@@ -6,7 +6,7 @@ from random import Random
 from uuid import UUID
 
 from raftsim.raft.log import INCARNATIONS
-from raftsim.server.peer_messages import PEER_PROTOCOL, PeerInfo
+from raftsim.server.peer_messages import PEER_PROTOCOL, PeerInfo, emulation_problem
 
 FIRST_PORT = 4647
 MOVED_PORT = 14647
@@ -40,7 +40,7 @@ class Members:
         self._rng = Random(f"{seed}/ids")
         self._incarnations = Random(f"{seed}/incarnations")
         self._raft_protocol = raft_protocol
-        self._peer_protocol = peer_protocol
+        self._peer_protocol = _supported(peer_protocol)
         self._moves = 0
         self._identities = identities or {}
 
@@ -82,7 +82,7 @@ class Members:
 
     def set_peer_protocol(self, name: str, peer_protocol: int) -> PeerInfo:
         """Set the peer protocol version that a server advertises from now on."""
-        info = self.infos[name] = replace(self.infos[name], peer_protocol=peer_protocol)
+        info = self.infos[name] = replace(self.infos[name], peer_protocol=_supported(peer_protocol))
         return info
 
     def first_incarnation(self, id: str) -> int:
@@ -92,3 +92,9 @@ class Members:
     def new_incarnation(self) -> int:
         """Generate the incarnation number for a new, empty disk."""
         return self._incarnations.randrange(1, INCARNATIONS)
+
+
+def _supported(peer_protocol: int) -> int:
+    if problem := emulation_problem(peer_protocol):
+        raise ValueError(problem)
+    return peer_protocol

@@ -114,7 +114,7 @@ class VersionedMachine:
         assert check is not None
         return check(state)
 
-    def check_command(self, data: bytes) -> int | None:
+    def check_command(self, data: bytes) -> str | None:
         return self._running().check_command(data)
 
     def snapshot(self) -> Iterator[bytes]:

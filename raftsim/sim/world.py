@@ -187,8 +187,7 @@ class World(Simulation[Host]):
         `saved_index` is the index at which the state was saved, which matters if it's from another cluster.
         The handle's `request` is the current step, and its `outcome` comes from `operator_restore.restore_steps`.
         """
-        peer_protocol = self.hosts[name].info.peer_protocol
-        return self.submit_all(name, restore_steps(state, saved_index=saved_index, peer_protocol=peer_protocol))
+        return self.submit_all(name, restore_steps(state, saved_index=saved_index))
 
     def leave(self, name: str) -> PendingOutcome:
         """Make server `name` leave the cluster as it would during a graceful shutdown, but keep it running.

@@ -31,7 +31,7 @@ RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "ChangeMembership": ("rule",),
     "Config": ("removed",),
     "InstallReply": ("sync_ms",),
-    "Join": ("join_id", "removal", "predates_removals"),
+    "Join": ("join_id", "removal"),
     "PeerInfo": ("join_id", "bootstraps_alone"),
     "Ping": ("probe", "silent"),
     "PlannedChange": ("rule", "address"),

@@ -34,7 +34,7 @@ class Member:
         self.now = START
         self.responses, self.hostnames = {}, {}
         self.joins, self.pings = [], []
-        self.live = Mock(view=view_of(OWN), call=AsyncMock(), reachable_peers=list)
+        self.live = Mock(view=view_of(OWN), call=AsyncMock(), reachable_peers=list, version_conflict=lambda _: "")
         self.live.node = SimpleNamespace(
             id=view_of(OWN).info.id,
             unresolved={},
@@ -187,7 +187,6 @@ async def test_member_of_the_same_cluster_is_recorded(member, address):
         (Answer(view_of(A), "no leader"), "no leader"),
         (Answer(view_of(A, cluster_id="other")), "'other'"),
         (Answer(replace(view_of(A), history=History("forked"))), "'forked'"),
-        (Answer(replace(view_of(A, "eu"), regional=())), "region eu"),
     ],
 )
 async def test_conflict_is_reported(member, response, reason):

@@ -133,6 +133,24 @@ def test_recovery_waits_for_a_member_of_the_previous_release():
         wait_for(world, lambda: read(world, "n1")["ModifyIndex"] > INDEX_GAP, 10)
 
 
+def test_previous_release_is_told_to_upgrade_before_it_joins_a_recovered_cluster():
+    with AgentWorld(1) as world:
+        settle(world)
+        recover(world, "n1")
+        read(world, "n1")
+        world.add("n2", {"raftsim.peer_protocol": 10, "server.server_join.retry_join": [world.rpc_address("n1")]})
+        world.run(3)
+        assert "needs peer protocol 11, so upgrade the joining server" in world.output("n2")
+        assert len(world.status("n1")["configuration"]["servers"]) == 1
+
+
+def test_agent_does_not_start_with_a_protocol_that_needs_an_earlier_release():
+    with AgentWorld(1, config={"raftsim.peer_protocol": 9}) as world:
+        world.run(1)
+        assert not world.is_up("n1")
+        assert "raftsim.peer_protocol 9 needs raftsim 0.6.0 to run" in world.output("n1")
+
+
 def test_recovery_by_an_earlier_release_keeps_its_indexes():
     with AgentWorld(1, config={"raftsim.peer_protocol": 10}) as world:
         settle(world)

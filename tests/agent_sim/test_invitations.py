@@ -11,7 +11,7 @@ from raftsim.faults.kinds import disks, links
 from raftsim.network import discovery_port
 from tests.agent_sim.steps import FAST_RETRIES, get, put, request, settle, wait_for, wait_for_output
 from tests.agent_sim.test_joining import NAMES, RETRY_JOIN, join, peers
-from tests.agent_sim.test_removals import broken_link, removal_causes, remove
+from tests.agent_sim.test_removals import broken_link, remove
 
 CONFIG = {**FAST_RETRIES, "server.raft_protocol": 3}
 
@@ -73,9 +73,8 @@ def test_old_configuration_does_not_bring_back_a_wiped_server(settings):
         assert world.rpc_address("n3") not in peers(world, "n1")
 
 
-@pytest.mark.parametrize("peer_protocol", [9, 10])
-def test_server_asks_again_after_its_join_is_rolled_back(peer_protocol):
-    with AgentWorld(config={**CONFIG, "raftsim.peer_protocol": peer_protocol}) as world:
+def test_server_asks_again_after_its_join_is_rolled_back():
+    with AgentWorld(config=CONFIG) as world:
         leader, slow, wiped = settle(world)
         world.wipe(wiped)
         world.run(4)
@@ -99,20 +98,15 @@ def test_server_rejoins_although_its_join_list_once_led_to_itself():
         wait_for(world, lambda: len(peers(world, leader)) == 3, 10)
 
 
-@pytest.mark.parametrize("has_removal", [False, True])
-@pytest.mark.parametrize("build", ["0.4.0", agent.__version__], ids=["old release", "emulation"])
-def test_old_release_is_told_to_upgrade_if_it_would_receive_a_removal_record(monkeypatch, build, has_removal):
+def test_old_release_is_told_to_upgrade(monkeypatch):
     with AgentWorld(config=CONFIG) as world:
-        leader, follower, removed = settle(world)
-        if has_removal:
-            remove(world, leader, removed)
-        monkeypatch.setattr(agent, "__version__", build)
-        world.add("n4", {"raftsim.peer_protocol": 9, RETRY_JOIN: [world.rpc_address(follower)]})
+        leader, follower, _ = settle(world)
+        monkeypatch.setattr(agent, "__version__", "0.5.0")
+        world.add("n4", {"raftsim.peer_protocol": 10, RETRY_JOIN: [world.rpc_address(follower)]})
         world.run(3)
-        is_refused = has_removal and build == "0.4.0"
-        assert ("upgrade it to 0.5.0" in world.output("n4")) == is_refused
-        assert ("upgrade it to 0.5.0" in join(world, leader, world.rpc_address("n4"))["error"]) == is_refused
-        assert (world.rpc_address("n4") in peers(world, leader)) != is_refused
+        assert "Upgrade every server to 0.6.0" in world.output("n4")
+        assert "Upgrade every server to 0.6.0" in join(world, leader, world.rpc_address("n4"))["error"]
+        assert world.rpc_address("n4") not in peers(world, leader)
 
 
 def test_server_does_not_bootstrap_with_a_stranger_that_it_dialed_before_it_was_wiped():
@@ -229,19 +223,6 @@ def test_member_stops_asking_a_server_that_once_dialed_it():
         warnings = world.output(joiner).count("joining:")
         world.run(5)
         assert world.output(joiner).count("joining:") == warnings
-
-
-@pytest.mark.parametrize("build", ["0.4.0", agent.__version__], ids=["old release", "emulation"])
-def test_old_release_does_not_receive_a_record_of_the_server_that_it_replaces(monkeypatch, build):
-    with AgentWorld(config=CONFIG) as world:
-        leader, _, wiped = settle(world)
-        world.wipe(wiped)
-        monkeypatch.setattr(agent, "__version__", build)
-        world.configure(wiped, {"raftsim.peer_protocol": 9})
-        world.restart(wiped)
-        world.run(1)
-        wait_for(world, lambda: world.status(wiped)["id"] in member_ids(world, leader), 10)
-        assert removal_causes(world, leader) == ([] if build == "0.4.0" else ["replaced"])
 
 
 def test_server_has_not_joined_while_its_join_may_be_rolled_back():

@@ -34,10 +34,9 @@ def removal_causes(world, name):
     return [removal.cause for removal in world.servers[name].agent.node.parts.raft.config.removed]
 
 
-@pytest.mark.parametrize("peer_protocol", [9, 10])
 @pytest.mark.parametrize("target", [0, 1], ids=["leader", "follower"])
-def test_responding_server_stays_out_until_it_restarts(target, peer_protocol):
-    with AgentWorld(config={**CONFIG, "raftsim.peer_protocol": peer_protocol}) as world:
+def test_responding_server_stays_out_until_it_restarts(target):
+    with AgentWorld(config=CONFIG) as world:
         names = settle(world)
         removed, member = names[target], names[2]
         remove(world, member, removed)
@@ -48,15 +47,14 @@ def test_responding_server_stays_out_until_it_restarts(target, peer_protocol):
             world.faults.clear([row])
             world.run(3)
         assert len(peers(world, member)) == 2
-        assert removal_causes(world, member) == (["requested"] if peer_protocol == 10 else [])
+        assert removal_causes(world, member) == ["requested"]
         world.crash(removed)
         world.restart(removed)
         wait_for(world, lambda: len(peers(world, member)) == 3, 5)
 
 
-@pytest.mark.parametrize("peer_protocol", [9, 10])
-def test_join_retry_from_the_start_does_not_undo_a_removal(peer_protocol):
-    config = {"server.server_join.retry_interval": "12s", "raftsim.peer_protocol": peer_protocol}
+def test_join_retry_from_the_start_does_not_undo_a_removal():
+    config = {"server.server_join.retry_interval": "12s"}
     with AgentWorld(config=config) as world:
         settle(world)
         for name in NAMES:
@@ -87,18 +85,18 @@ def test_server_join_ends_the_exclusion(asks_member):
 
 
 @pytest.mark.parametrize(
-    ("fault", "before_s", "peer_protocol", "returns"),
+    ("fault", "before_s", "returns"),
     [
-        *((fault, 0, protocol, True) for fault in ("pause", "isolate") for protocol in (9, 10)),
-        ("stall", 6, 9, True),
-        ("stall", 6, 10, True),
-        ("stall", 0, 10, False),
-        ("link", 0, 10, False),
-        ("link", 6, 10, False),
+        ("pause", 0, True),
+        ("isolate", 0, True),
+        ("stall", 6, True),
+        ("stall", 0, False),
+        ("link", 0, False),
+        ("link", 6, False),
     ],
 )
-def test_removal_during_a_fault(fault, before_s, peer_protocol, returns):
-    with AgentWorld(config={**CONFIG, "raftsim.autopilot": False, "raftsim.peer_protocol": peer_protocol}) as world:
+def test_removal_during_a_fault(fault, before_s, returns):
+    with AgentWorld(config={**CONFIG, "raftsim.autopilot": False}) as world:
         leader, removed, _ = settle(world)
         faults = {
             "pause": processes.Pause(removed),
@@ -179,9 +177,9 @@ def test_servers_with_data_wait_for_each_other_despite_start_join():
 
 
 @pytest.mark.parametrize(
-    ("peer_protocol", "is_corrupt", "causes"), [(10, False, ["requested"]), (9, False, []), (10, True, [])]
+    ("peer_protocol", "is_corrupt", "is_older"), [(11, False, False), (10, False, True), (10, True, False)]
 )
-def test_full_restart_keeps_what_is_known_about_a_missing_members_release(peer_protocol, is_corrupt, causes):
+def test_full_restart_keeps_what_is_known_about_a_missing_members_release(peer_protocol, is_corrupt, is_older):
     with AgentWorld(5, config=FAST_RETRIES) as world:
         settle(world)
         world.crash("n5")
@@ -196,9 +194,7 @@ def test_full_restart_keeps_what_is_known_about_a_missing_members_release(peer_p
                     world.disk(name).files.write(LOG_DIR / "peer-protocols.tmp", b"garbage")
                 world.restart(name)
             world.run(2)
-        remove(world, "n1", "n4")
-        world.run(0.5)
-        assert removal_causes(world, "n1") == causes
+        assert world.servers["n1"].agent.node.parts.gate.has_member_before(11) == is_older
 
 
 def test_member_adds_the_replacement_for_a_server_that_autopilot_removed():
@@ -221,11 +217,11 @@ def test_server_keeps_running_and_retries_if_it_cannot_store_a_peers_protocol():
         world.run(1)
         fault = world.faults.inject(disks.FailDisk(name, "create"))
         world.crash(rolled_back)
-        world.configure(rolled_back, {"raftsim.peer_protocol": 9})
+        world.configure(rolled_back, {"raftsim.peer_protocol": 10})
         world.restart(rolled_back)
         world.run(2)
         assert world.is_up(name)
         assert peer_protocols.read(directory) == {}
         world.faults.clear([fault])
         world.run(2)
-        assert peer_protocols.read(directory) == {world.rpc_address(leader): 11, world.rpc_address(rolled_back): 9}
+        assert peer_protocols.read(directory) == {world.rpc_address(leader): 11, world.rpc_address(rolled_back): 10}

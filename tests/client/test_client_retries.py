@@ -16,7 +16,6 @@ from raftsim.network.wire.client_protocol import ClientRejection, ClientRequest,
 from raftsim.network.wire.frames import frame
 from raftsim.server.requests import (
     BUSY,
-    INVALID,
     LEADERSHIP_LOST,
     NO_LEADER,
     NOT_READY,
@@ -203,12 +202,8 @@ async def watch_requests(monkeypatch: pytest.MonkeyPatch, *outcomes: Outcome | t
     return asked
 
 
-@pytest.mark.parametrize(
-    "reply",
-    [Outcome(REFUSED, reason=INVALID, detail="unknown query"), (Outcome(OK, {"variables": [], "index": 5}), "other")],
-    ids=["earlier release", "same index in another history"],
-)
-async def test_watch_falls_back_to_a_plain_list(monkeypatch: pytest.MonkeyPatch, reply) -> None:
+async def test_watch_uses_a_plain_list_if_another_history_has_the_same_index(monkeypatch):
+    reply = Outcome(OK, {"variables": [], "index": 5}), "other"
     _, since, plain = await watch_requests(monkeypatch, Outcome(OK, {"variables": [], "index": 5}), reply)
     assert (since.query, since.after) == (("list-since", "default", "app/", 5, 0), 5)
     assert (plain.query, plain.after) == (("list", "default", "app/"), 5)

@@ -21,7 +21,7 @@ view = DiscoveryView(PeerInfo("n3", "n3.global", "10.0.0.3:4647", 3))
 for encoder, message in (
     (encode, Vote(2, "n2", "n1", 5, 1, incarnation=7)),
     (encode, VoteReply(2, "n1", "n2", True, incarnation=8, candidate_incarnation=7)),
-    (encode, Relay("n2", "n1", 1, Join("n3", "10.0.0.3:4647", predates_removals=True))),
+    (encode, Relay("n2", "n1", 1, Join("n3", "10.0.0.3:4647"))),
     (encode_discovery, DiscoveryRequest(view, True, indirect=True)),
     (encode_discovery, Answer(view, is_stranger=True)),
 ):

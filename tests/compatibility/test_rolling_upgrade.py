@@ -1,10 +1,9 @@
-"""An upgrade under load: servers of an earlier release and of this one are one cluster, and lose nothing."""
+"""An upgrade under load: servers of the previous release and of this one are one cluster, and lose nothing."""
 
 import asyncio
 import json
 import os
 import re
-import shutil
 import signal
 import sys
 import urllib.error
@@ -26,7 +25,6 @@ from tests.compatibility.releases import RELEASE_COMMITS, REPOSITORY, source_of
 from tests.polling import wait_until
 
 *OLDER_RELEASES, PREVIOUS_RELEASE = RELEASE_COMMITS
-LAST_WITHOUT_REMOVAL_RECORDS = "dee8deda"
 WRITERS = 16
 MIX = Mix("upgrade/", keys=60, gets=2, puts=8)  # Many keys keep per-key concurrency low enough to check.
 BETWEEN = 300  # operations between two changes
@@ -163,43 +161,15 @@ def wait_for_operations(clients: list[Historian]) -> None:
 @pytest.mark.live
 @pytest.mark.upgrade
 @pytest.mark.timeout(1_200)
-@pytest.mark.parametrize(
-    "commit", [PREVIOUS_RELEASE, *(pytest.param(commit, marks=pytest.mark.soak) for commit in OLDER_RELEASES)]
-)
-async def test_upgrade_under_load_loses_no_writes(commit: str, tmp_path: Path) -> None:
-    await check_under_load(upgrade, commit, tmp_path, size=3, rejoins=False)
+async def test_upgrade_under_load_loses_no_writes(tmp_path: Path) -> None:
+    await check_under_load(upgrade, tmp_path, size=3, rejoins=False)
 
 
 @pytest.mark.live
 @pytest.mark.upgrade
 @pytest.mark.timeout(1_200)
-@pytest.mark.parametrize("commit", [LAST_WITHOUT_REMOVAL_RECORDS, PREVIOUS_RELEASE])
-async def test_removals_during_an_upgrade_lose_no_writes_and_stay_in_effect(commit, tmp_path):
-    await check_under_load(upgrade_with_removals, commit, tmp_path, size=5, rejoins=True)
-
-
-@pytest.mark.live
-@pytest.mark.upgrade
-def test_server_that_cannot_read_a_removal_record_is_told_to_upgrade(tmp_path):
-    old = source_of(LAST_WITHOUT_REMOVAL_RECORDS, tmp_path / "old")
-    servers = create_servers(tmp_path, size=3, rejoins=True)
-    leader, _, replaced = servers
-    try:
-        for server in servers:
-            server.start(REPOSITORY)
-        wait_until(lambda: all(leader.build(server.rpc) for server in servers))
-        remove(leader, replaced, servers)
-        replaced.end(signal.SIGKILL)
-        shutil.rmtree(tmp_path / "n3")
-        replaced.start(old)
-        replaced.process.wait_for("upgrade it to 0.5.0")
-        assert replaced.rpc not in peers_of(leader)
-        replaced.end(signal.SIGTERM)
-        replaced.start(REPOSITORY)
-        wait_until(lambda: replaced.rpc in peers_of(leader))
-    finally:
-        for server in servers:
-            server.end(signal.SIGKILL)
+async def test_removals_during_an_upgrade_lose_no_writes_and_stay_in_effect(tmp_path):
+    await check_under_load(upgrade_with_removals, tmp_path, size=5, rejoins=True)
 
 
 def create_servers(directory, *, size, rejoins):
@@ -211,8 +181,8 @@ def create_servers(directory, *, size, rejoins):
     ]
 
 
-async def check_under_load(procedure, commit, tmp_path, *, size, rejoins):
-    old = source_of(commit, tmp_path / "old")
+async def check_under_load(procedure, tmp_path, *, size, rejoins):
+    old = source_of(PREVIOUS_RELEASE, tmp_path / "old")
     servers = create_servers(tmp_path, size=size, rejoins=rejoins)
     try:
         for server in servers:
@@ -238,7 +208,6 @@ async def check_under_load(procedure, commit, tmp_path, *, size, rejoins):
     answered = sorted(operation.returned for operation in writes if operation.returned is not None)
     outcomes = sum((client.outcomes for client in clients), Counter[str]())
     report = {
-        "from": commit,
         "writes acknowledged": len(answered),
         "unknown": len(writes) - len(answered),
         "refused": outcomes["refused"],

@@ -1,4 +1,4 @@
-"""This version and the last release with peer protocol 8 exchange snapshots and backups."""
+"""This version and the previous release exchange snapshots and backups."""
 
 import asyncio
 import base64
@@ -15,12 +15,11 @@ from raftsim.agent.free_ports import free_ports
 from raftsim.client import Client
 from tests.compatibility.releases import REPOSITORY, source_of
 from tests.compatibility.stored import raftsim
-from tests.compatibility.test_rolling_upgrade import UpgradedServer
+from tests.compatibility.test_rolling_upgrade import PREVIOUS_RELEASE, UpgradedServer
 from tests.polling import wait_until
 
 pytestmark = [pytest.mark.live, pytest.mark.upgrade]
 
-LAST_WITH_PROTOCOL_8 = "26c18acb"
 VARIABLES = 80  # 4.8 MB in total, and a chunk has at most 1 MiB
 COMPACTION = "/v1/raftsim/compaction"
 
@@ -59,7 +58,7 @@ def discard_log(server: UpgradedServer) -> None:
 
 @pytest.mark.parametrize("direction", ["old to new", "new to old"])
 def test_snapshot_crosses_versions(direction: str, servers: list[UpgradedServer], tmp_path: Path) -> None:
-    old = source_of(LAST_WITH_PROTOCOL_8, tmp_path / "old")
+    old = source_of(PREVIOUS_RELEASE, tmp_path / "old")
     sender_source, receiver_source = (old, REPOSITORY) if direction == "old to new" else (REPOSITORY, old)
     *senders, receiver = servers  # Either sender may be the leader.
     for sender in senders:
@@ -83,7 +82,7 @@ def test_snapshot_crosses_versions(direction: str, servers: list[UpgradedServer]
 
 
 def test_old_release_restores_a_backup_with_sessions_and_a_raised_index(servers, tmp_path: Path) -> None:
-    old = source_of(LAST_WITH_PROTOCOL_8, tmp_path / "old")
+    old = source_of(PREVIOUS_RELEASE, tmp_path / "old")
     backup = tmp_path / "backup.snap"
 
     async def put_and_save_in_a_session(key: str) -> None:

@@ -11,9 +11,14 @@ import pytest
 
 from raftsim.embed import ServerFailed
 from raftsim.machine.class_defaults import INITIAL_STATE
+from raftsim.network.discovery_request import request_discovery
+from raftsim.network.wire.discovery_messages import DiscoveryRequest
+from raftsim.raft.errors import ProtocolViolation
 from raftsim.replicated import Replicated, command, query
 from raftsim.server.compaction import Compaction
+from raftsim.server.discovery_view import DiscoveryView
 from raftsim.server.initial_state import MAX_INITIAL_STATE_BYTES
+from raftsim.server.peer_messages import PeerInfo
 from tests.embed.conftest import FAST_ELECTIONS
 
 AS_0_6_0 = {"raftsim": FAST_ELECTIONS["raftsim"] | {"peer_protocol": 10}}
@@ -156,6 +161,15 @@ async def test_nothing_new_is_logged_for_an_older_member(embed, addresses, tmp_p
         ]
         assert await servers[0].call(cls.take) == 3
     assert not any(INITIAL_STATE in path.read_bytes() for path in tmp_path.rglob("*") if path.is_file())
+
+
+async def test_an_older_server_is_rejected_once_the_initial_state_is_stored(embed, addresses):
+    cls = tickets(2)
+    older = PeerInfo(addresses[1], "older.global", addresses[1], 2, peer_protocol=10)
+    async with embed(machine=cls) as raft:
+        await raft.call(cls.take)
+        with pytest.raises(ProtocolViolation, match="needs peer protocol 11, so upgrade the joining server"):
+            await request_discovery(addresses[0], DiscoveryRequest(DiscoveryView(older), indirect=True), None)
 
 
 async def test_a_class_that_cannot_read_the_initial_state_names_the_field(embed):

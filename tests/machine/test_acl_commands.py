@@ -35,25 +35,24 @@ def encoded(value: object) -> bytes:
 
 
 @pytest.mark.parametrize(
-    ("command", "fields", "protocol"),
+    ("command", "fields"),
     [
-        (bootstrap_command(3, ACCESSOR, SECRET, 7), ("bootstrap", 3, ACCESSOR, SECRET, 7), None),
-        (create_command(TOKEN), ("create-token", *TOKEN_FIELDS), None),
-        (add_command(TOKEN), ("add-token", *TOKEN_FIELDS), 8),
+        (bootstrap_command(3, ACCESSOR, SECRET, 7), ("bootstrap", 3, ACCESSOR, SECRET, 7)),
+        (create_command(TOKEN), ("create-token", *TOKEN_FIELDS)),
+        (add_command(TOKEN), ("add-token", *TOKEN_FIELDS)),
         (
             update_command(ACCESSOR, "n", "management", [], is_global=True),
             ("update-token", ACCESSOR, "n", "management", [], True),
-            None,
         ),
-        (delete_command([ACCESSOR]), ("delete-tokens", [ACCESSOR]), None),
-        (put_policy_command("p", "d", "", RULES), ("put-policy", "p", "d", "", RULES), None),
-        (delete_policies_command(["p"]), ("delete-policies", ["p"]), None),
-        (if_unchanged_command(3, delete_policies_command(["p"])), ("if-unchanged", 3, "delete-policies", [["p"]]), 8),
+        (delete_command([ACCESSOR]), ("delete-tokens", [ACCESSOR])),
+        (put_policy_command("p", "d", "", RULES), ("put-policy", "p", "d", "", RULES)),
+        (delete_policies_command(["p"]), ("delete-policies", ["p"])),
+        (if_unchanged_command(3, delete_policies_command(["p"])), ("if-unchanged", 3, "delete-policies", [["p"]])),
     ],
 )
-def test_command_format_and_protocol_are_stable(command: bytes, fields: object, protocol: int | None) -> None:
+def test_command_format_is_stable(command: bytes, fields: object) -> None:
     assert command == encoded(fields)
-    assert WithAcl(Variables()).check_command(command) == protocol
+    assert WithAcl(Variables()).check_command(command) is None
 
 
 def test_values_at_the_limits_are_accepted() -> None:

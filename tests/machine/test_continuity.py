@@ -40,7 +40,7 @@ def test_command_format_is_stable(min_index: int, same_history: bool) -> None:
     command = prepare_restore_command(min_index, same_history=same_history)
     assert command == announcement(min_index, same_history)
     assert decode_prepare_restore(command) == (min_index, same_history)
-    assert new_machine().check_command(command) == 9
+    assert new_machine().check_command(command) is None
 
 
 @pytest.mark.parametrize(

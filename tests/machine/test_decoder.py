@@ -24,7 +24,6 @@ from raftsim.network.wire import client_protocol, message_codec
 from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.requests import OK, Outcome, Query, Relay, RelayReply
-from raftsim.server.rolling_upgrades import OldProtocolMachine
 from raftsim.server.secret_filter import SecretFilter
 from tests.network.wire.shapes import SHAPES
 
@@ -114,11 +113,10 @@ def test_variable_with_the_most_items_is_accepted() -> None:
     MACHINE.check_command(put_command("default", "a", dict.fromkeys(keys, ""), None, 1))
 
 
-@pytest.mark.parametrize("old_protocol", [False, True])
-def test_oversized_command_from_an_earlier_release_is_still_applied(old_protocol: bool) -> None:
+def test_oversized_command_from_an_earlier_release_is_still_applied() -> None:
     duplicate_keys = b"\x82\xa1k" + SHAPES["empty maps"](300_000) + b"\xa1k\xa1v"
     command = put_command("default", "a", {"k": "v"}, None, 1).replace(pack({"k": "v"}), duplicate_keys)
-    machine = OldProtocolMachine(standard_machine(), None, 6) if old_protocol else standard_machine()
+    machine = standard_machine()
     with pytest.raises(InvalidRequest):
         machine.check_command(command)
     assert machine.apply(1, command)["variable"]["Items"] == {"k": "v"}

@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.machine.base import InvalidRequest, Slices, run_to_completion
+from raftsim.machine.base import REGISTRATION, InvalidRequest, Slices, run_to_completion
 from raftsim.machine.session_table import Limits, Session
 from raftsim.machine.sessions import (
     FORGOTTEN,
@@ -470,17 +470,17 @@ def test_bound_session_id_is_stable() -> None:
 
 
 @pytest.mark.parametrize(
-    ("command", "protocol"),
+    ("command", "expected"),
     [
         (register_command(0), None),
         (close_command(1), None),
-        (BOUND, 9),
-        (SESSION_PREFIX + msgpack.packb((3, 0, 0)), 9),
-        (session_command(1, 2**63 - 1, release_command("default", "a", 7, "id")), 7),
+        (BOUND, REGISTRATION),
+        (SESSION_PREFIX + msgpack.packb((3, 0, 0)), REGISTRATION),
+        (session_command(1, 2**63 - 1, release_command("default", "a", 7, "id")), None),
     ],
 )
-def test_required_peer_protocol(command: bytes, protocol: int | None) -> None:
-    assert Sessions(Variables()).check_command(command) == protocol
+def test_only_a_bound_registration_is_reported(command: bytes, expected: str | None) -> None:
+    assert Sessions(Variables()).check_command(command) == expected
 
 
 def test_nested_results_are_sorted_and_contain_no_tuples(monkeypatch: pytest.MonkeyPatch) -> None:

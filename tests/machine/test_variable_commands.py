@@ -21,23 +21,23 @@ ITEMS = {"k": "v"}
 MIN_TTL_NS = 10 * 10**9
 DAY_NS = 86400 * 10**9
 COMMANDS = [
-    (put_command("n", "p", ITEMS, 0, 0), ("put", "n", "p", ITEMS, 0, 0), None),
-    (delete_command("n", "p", 3), ("delete", "n", "p", 3), None),
-    (put_locked_command("n", "p", ITEMS, 3, 7, "id"), ("put locked", "n", "p", ITEMS, 3, 7, "id"), 7),
-    (acquire_command("n", "p", None, 7, "id", MIN_TTL_NS, 0), ("acquire", "n", "p", None, 7, "id", MIN_TTL_NS, 0), 7),
-    (acquire_command("n", "p", ITEMS, 7, "id", DAY_NS, 5), ("acquire", "n", "p", ITEMS, 7, "id", DAY_NS, 5), 7),
-    (release_command("n", "p", 7, "id"), ("release", "n", "p", 7, "id"), 7),
-    (expire_command("n", "p", 7, Lease("id", DAY_NS, 0, 1)), ("expire", "n", "p", 7, "id", 1), 7),
+    (put_command("n", "p", ITEMS, 0, 0), ("put", "n", "p", ITEMS, 0, 0)),
+    (delete_command("n", "p", 3), ("delete", "n", "p", 3)),
+    (put_locked_command("n", "p", ITEMS, 3, 7, "id"), ("put locked", "n", "p", ITEMS, 3, 7, "id")),
+    (acquire_command("n", "p", None, 7, "id", MIN_TTL_NS, 0), ("acquire", "n", "p", None, 7, "id", MIN_TTL_NS, 0)),
+    (acquire_command("n", "p", ITEMS, 7, "id", DAY_NS, 5), ("acquire", "n", "p", ITEMS, 7, "id", DAY_NS, 5)),
+    (release_command("n", "p", 7, "id"), ("release", "n", "p", 7, "id")),
+    (expire_command("n", "p", 7, Lease("id", DAY_NS, 0, 1)), ("expire", "n", "p", 7, "id", 1)),
 ]
 
 
-@pytest.mark.parametrize(("command", "fields", "protocol"), COMMANDS)
-def test_command_format_and_protocol_are_stable(command: bytes, fields: object, protocol: int | None) -> None:
+@pytest.mark.parametrize(("command", "fields"), COMMANDS)
+def test_command_format_is_stable(command: bytes, fields: object) -> None:
     assert command == msgpack.packb(fields)
-    assert check_command(command) == protocol
+    assert check_command(command) is None
 
 
-@pytest.mark.parametrize("fields", [fields for _, fields, _ in COMMANDS])
+@pytest.mark.parametrize("fields", [fields for _, fields in COMMANDS])
 def test_every_field_is_validated(fields: tuple[Any, ...]) -> None:
     invalid_values: list[object] = [-1, 1.0, True, b"a", [], {"k": 1}]
     for position in range(len(fields)):

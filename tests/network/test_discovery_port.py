@@ -138,9 +138,9 @@ async def test_leaderless_cluster_is_reported_once_and_joined_after_an_election(
     search.responses[LISTED] = UNDECIDED
     await search.start()
     await asyncio.sleep(2.5)
-    search.responses[LISTED] = replace(UNDECIDED, cluster_id="c", coordinated=True, reported_stage=LEADERLESS)
+    search.responses[LISTED] = replace(UNDECIDED, cluster_id="c", stage=LEADERLESS)
     await asyncio.sleep(27)
-    search.responses[LISTED] = replace(UNDECIDED, cluster_id="c", reported_stage=LED)
+    search.responses[LISTED] = replace(UNDECIDED, cluster_id="c", stage=LED)
     assert await asyncio.wait_for(search.task, 1)
     assert {seconds: len(messages) for seconds, messages in search.progress.items()} == {0: 1, 3: 1}
 
@@ -151,7 +151,7 @@ async def test_decision_does_not_wait_for_pending_queries_or_connections(search:
     await asyncio.sleep(36)
     assert search.queries[LISTED] == [0, 35]
     idle = [search.connect(), search.connect()]
-    search.connect(request_from(DiscoveryView(info_of("n3", 3), "c", reported_stage=LED)))
+    search.connect(request_from(DiscoveryView(info_of("n3", 3), "c", stage=LED)))
     assert await asyncio.wait_for(search.task, 1)
     assert search.elapsed_s == 36
     assert all(connection.closed for connection in (*idle, search.connect()))

@@ -22,7 +22,7 @@ from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Discovery
-from raftsim.server.discovery_view import Decision, DiscoveryView
+from raftsim.server.discovery_view import LED, Decision, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.regions import MAX_SERVERS, RegionServer
 from tests.network.helpers import discovering, info_of, stop_listening, vote
@@ -104,7 +104,7 @@ async def test_server_without_a_cluster_rejects_invalid_connections(ports: list[
         assert (await reader.read()).startswith(b"HTTP/1.1 400 ") == garbage.startswith(b"GET")
         writer.close()
     answer = await request_discovery(
-        f"127.0.0.1:{ports[0]}", DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), None
+        f"127.0.0.1:{ports[0]}", DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c", stage=LED)), None
     )
     assert answer.view.cluster_id == ""
     assert await asyncio.wait_for(deciding, 30) == Decision("c", History("c"), None)
@@ -116,7 +116,7 @@ async def test_server_queries_a_cluster_that_dials_it(ports: list[int]) -> None:
     async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer):
             await reader.read(1)
-            writer.write(encode_discovery(Answer(DiscoveryView(member, "c"))))
+            writer.write(encode_discovery(Answer(DiscoveryView(member, "c", stage=LED))))
             await writer.drain()
 
     server = await asyncio.start_server(respond, "127.0.0.1", ports[0])
@@ -132,7 +132,7 @@ async def test_server_queries_a_cluster_that_dials_it(ports: list[int]) -> None:
 
 @pytest.mark.parametrize(("dropped", "is_reported"), [(1, False), (2, True)])
 async def test_dropped_query_is_only_reported_if_it_recurs(ports, caplog, dropped, is_reported) -> None:
-    responses = [b""] * dropped + [encode_discovery(Answer(DiscoveryView(info_of("n1", ports[0]), "c")))]
+    responses = [b""] * dropped + [encode_discovery(Answer(DiscoveryView(info_of("n1", ports[0]), "c", stage=LED)))]
 
     async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer):

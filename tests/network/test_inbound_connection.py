@@ -186,25 +186,6 @@ async def test_unexpected_server_at_peer_address_is_rejected(pair: Pair, caplog:
     await pair.check_undisturbed()
 
 
-async def test_reverse_traffic_on_one_way_link_is_rejected(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
-    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with contextlib.closing(writer):
-            await reader.read(1)
-            writer.write(hello(id="n3", port=ports[2]) + encode(vote("n3", "n1")))
-            await reader.read()
-
-    server = await asyncio.start_server(serve, "127.0.0.1", ports[2])
-    network = TcpNetwork(info_of("n1", ports[0]), "cluster-a", limits=LIMITS)
-    node = FakeNode()
-    await network.start(node, ("127.0.0.1", ports[0]))
-    network.set_peers({"n3": f"127.0.0.1:{ports[2]}"})
-    await eventually(lambda: any("on a one-way link" in line for line in warnings(caplog)))
-    assert node.received == []
-    await network.stop()
-    stop_listening(server)
-    await server.wait_closed()
-
-
 async def test_missing_hello_times_out(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     pair = Pair(ports, LIMITS)
     await pair.start()

@@ -32,7 +32,6 @@ from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.server.discovery_view import BOOTSTRAPPING, LEADERLESS, LED, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.operator_restore import restore_steps
-from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import Regions, RegionServer
 from raftsim.server.requests import (
     LEADERSHIP_LOST,
@@ -479,8 +478,6 @@ async def test_only_another_server_that_asks_to_join_is_added(offline, cluster_i
         (DiscoveryView(info_of("n4", 4), "a"), "this server belongs to 'a'"),
         (DiscoveryView(info_of("n4", 4), "z"), "this server belongs to 'z'"),
         (DiscoveryView(info_of("n4", 4), "c", history=History("other")), "this server has 'other'"),
-        (DiscoveryView(info_of("n4", 4), "c"), "n4.global runs a release before 0.4.0"),
-        (DiscoveryView(PeerInfo("n4", "n4.west", "127.0.0.1:4", 2)), "region west"),
         (DiscoveryView(info_of("n4", 4)), "duplicate"),
     ],
 )

@@ -49,15 +49,6 @@ async def test_heartbeats_do_not_hide_a_link_that_delivers_nothing_else(pair, mo
     await received(b, VOTE)
 
 
-async def test_earlier_release_gets_votes_in_order_and_no_urgent_heartbeats(pair):
-    a, b = pair
-    connection = accepted(a, "n2")
-    connection.peer_hello = replace(connection.peer_hello, reads_urgent=False)
-    assert not a.network.can_overtake("n2")
-    assert [a.network.send(message) for message in (LARGE, HEARTBEAT, VOTE)] == [True, False, True]
-    await received(b, LARGE, VOTE)
-
-
 async def test_only_urgent_messages_from_the_verified_process_are_delivered(pair):
     a, b = pair
     connection = accepted(b, "n1")

@@ -26,7 +26,6 @@ REPRODUCERS = [
     ("learner-behind-the-log", "chunk-never-sent-again", LIVENESS),
     ("majorities-ring", "force-without-a-word", "leadership transfer"),
     ("minority-partition", "force-without-a-word", "leadership transfer"),
-    ("mixed-versions", "newest-is-enough", EXPECTATION),
     ("paused-leader", "reads-unconfirmed", "read index"),
     ("power-cut", "count-own-unsynced", "commit quorum"),
     ("power-cut", "promise-before-sync", "durable before send"),

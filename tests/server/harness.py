@@ -116,7 +116,6 @@ class Station:
             rng=Random(f"{self.seed}/{self.id}/{self.lives}"),
             settings=self.settings,
             node_settings=self.node_settings,
-            cluster_id=self.history_id,
             history_id=self.history_id,
             observer=lambda kind, subject: self.told.append((kind, subject)),
         )

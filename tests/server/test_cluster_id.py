@@ -1,14 +1,6 @@
-"""Tests of cluster IDs, which every release must compute in the same way."""
+"""Tests of cluster IDs."""
 
-from hashlib import sha256
-
-from raftsim.raft.config import Server
-from raftsim.server.cluster_id import cluster_conflict, legacy_cluster_id, printable
-
-
-def test_legacy_id_is_a_digest_of_the_servers_in_id_order() -> None:
-    servers = [Server("b", "host:1"), Server("a", "host:2")]
-    assert legacy_cluster_id(servers) == sha256(b"a host:2\nb host:1\n").hexdigest()[:16]
+from raftsim.server.cluster_id import cluster_conflict, printable
 
 
 def test_only_different_ids_conflict() -> None:

@@ -11,7 +11,6 @@ from typing import Any
 
 import pytest
 
-from raftsim.server.cluster_id import legacy_cluster_id
 from raftsim.server.discovery import AGREEMENT_S, Discovery, describe_found_servers, name_is_met
 from raftsim.server.discovery_view import (
     BOOTSTRAPPING,
@@ -44,10 +43,9 @@ def member(name: str, stage: str, history: str = "x", first: str = "") -> Discov
         info(name),
         "x",
         first=tuple((info(other).id, info(other).address) for other in first),
-        coordinated=True,
         has_term=stage != BOOTSTRAPPING,
         history=History(history),
-        reported_stage=stage,
+        stage=stage,
     )
 
 
@@ -80,10 +78,9 @@ class ServerGroup:
             info(name),
             decision.cluster_id,
             first=tuple((server.id, server.address) for server in first.servers) if first else (),
-            coordinated=True,
             has_term=has_leader,
             history=decision.history,
-            reported_stage=LED if has_leader else BOOTSTRAPPING,
+            stage=LED if has_leader else BOOTSTRAPPING,
             started=tuple((info(other).id, 1) for other in self.linked.get(name, ())),
         )
 
@@ -172,10 +169,10 @@ def test_too_few_servers_wait_and_report_missing_peers() -> None:
 def test_server_that_finds_a_cluster_joins_it(expect: int) -> None:
     first = tuple((f"id-{name}", f"{name}:1") for name in "bcd")
     newcomer = searched(Discovery(info("a"), expect, ["b:1"]))
-    newcomer.receive_view(DiscoveryView(info("b"), "x", first=first), "b:1")
+    newcomer.receive_view(DiscoveryView(info("b"), "x", first=first, stage=LED), "b:1")
     assert newcomer.decision == joins("x")
     late = searched(Discovery(info("d"), 3, ["b:1"]))
-    late.receive_view(DiscoveryView(info("b"), "x", first=first), "b:1")
+    late.receive_view(DiscoveryView(info("b"), "x", first=first, stage=BOOTSTRAPPING), "b:1")
     assert late.decision is not None
     assert late.decision.first is not None
     assert late.decision.first.voters == ("id-b", "id-c", "id-d")
@@ -239,7 +236,6 @@ def test_own_address_and_aliases_do_not_count_as_extra_servers() -> None:
     assert server.decision is not None
     assert server.decision.first is not None
     assert server.decision.first.voters == ("id-a", "id-b")
-    assert server.decision.cluster_id == legacy_cluster_id(server.decision.first.servers)
 
 
 def count_bootstrapped_clusters(seed: int, *, common_address: bool) -> int:
@@ -282,7 +278,7 @@ def test_server_dialed_by_a_cluster_does_not_bootstrap_without_it() -> None:
     server.dialed_by_member("a:1")
     server.receive_view(DiscoveryView(info("d"), "", 2, ("c:1", "d:1"), complete=True), "")
     assert server.decision is None
-    server.receive_view(DiscoveryView(info("a"), "x"), "a:1")
+    server.receive_view(DiscoveryView(info("a"), "x", stage=LED), "a:1")
     assert server.decision == joins("x")
 
 
@@ -315,22 +311,12 @@ def test_duplicate_address_is_reported_until_it_is_corrected() -> None:
     assert server.waits_for == "found 2 of 2 servers"
 
 
-def test_server_of_an_earlier_release_in_another_region_is_not_joined() -> None:
-    here = RegionServer("here", "a:1", "http://a:1")
-    server = searched(Discovery(replace(info("a"), name="a.here"), 0, ["b:1"], (here,)))
-    server.receive_view(DiscoveryView(replace(info("b"), name="b.there"), "x"), "b:1")
-    assert server.decision is None
-    assert "region there" in server.waits_for
-    server.receive_view(DiscoveryView(replace(info("c"), name="c.here"), "x"), "c:1")
-    assert server.decision is not None
-
-
 def test_cluster_of_another_region_is_not_joined() -> None:
     here, there = RegionServer("a", "a:1", "http://a"), RegionServer("b", "b:1", "http://b")
     server = searched(Discovery(info("a"), 0, ["b:1", "c:1"], (here,)))
-    server.receive_view(DiscoveryView(info("b"), "x", regional=(there,)), "b:1")
+    server.receive_view(DiscoveryView(info("b"), "x", regional=(there,), stage=LED), "b:1")
     assert (server.decision, server.missing, server.others) == (None, ["c:1"], [])
-    server.receive_view(DiscoveryView(replace(info("c"), name="c.a"), "y"), "c:1")
+    server.receive_view(DiscoveryView(replace(info("c"), name="c.a"), "y", stage=LED), "c:1")
     assert server.decision == joins("y")
 
 
@@ -433,7 +419,7 @@ def test_empty_server_does_not_choose_between_two_histories_with_leaders() -> No
         ({"complete": False}, False),
         ({"met": ("a:1", "b:1")}, False),
         ({"met": ("a:1", "b:1", "c:1", "d:1")}, False),
-        ({"reported_stage": SEARCHING}, False),
+        ({"stage": SEARCHING}, False),
         ({"info": replace(info("b"), id="id-c")}, False),
     ],
 )

@@ -7,9 +7,9 @@ from random import Random
 import pytest
 
 from raftsim.raft.config import Config, Server, initial
-from raftsim.server.cluster_id import cluster_conflict, legacy_cluster_id
+from raftsim.server.cluster_id import cluster_conflict
 from raftsim.server.discovery import Discovery
-from raftsim.server.discovery_view import LED, Decision, DiscoveryView
+from raftsim.server.discovery_view import BOOTSTRAPPING, LEADERLESS, LED, Decision, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.planned_discovery import PlannedDiscovery
 from tests.server.test_discovery import ServerGroup, info, joins, member, searched
@@ -80,30 +80,12 @@ def test_restarts_of_any_server_and_wipes_of_one_never_block_a_bootstrap(planned
         assert bootstrap.finish(), seed
 
 
-def test_coordinator_uses_the_legacy_id_if_an_earlier_release_takes_part() -> None:
-    coordinator = Discovery(info("b"), 3, ["a:1", "c:1"], process="random")
-    coordinator.searched()
-    ready = DiscoveryView(info("a"), "", 3, ("a:1", "b:1", "c:1"), complete=True)
-    coordinator.receive_view(ready, "a:1")
-    coordinator.receive_view(replace(ready, info=info("c"), coordinated=True), "c:1")
-    cluster_id = legacy_cluster_id(plan_of("abc").servers)
-    assert coordinator.decision == Decision(cluster_id, History(cluster_id), plan_of("abc"))
-
-
-def test_history_has_the_configured_id_if_a_release_without_histories_takes_part() -> None:
-    coordinator = Discovery(info("a"), 2, ["b:1"], process="random", configured_id="x")
-    coordinator.searched()
-    coordinator.receive_view(DiscoveryView(info("b"), "", 2, ("a:1", "b:1"), complete=True, coordinated=True), "b:1")
-    assert coordinator.decision == Decision("x", History("x"), plan_of("ab"))
-
-
 @pytest.mark.parametrize("planned", ["", "a"])
 @pytest.mark.parametrize(
     ("view", "running"),
     [
-        (DiscoveryView(info("b"), "x", first=FIRST, coordinated=True), False),
-        (DiscoveryView(info("b"), "x", first=FIRST, coordinated=True, has_term=True), True),
-        (DiscoveryView(info("d"), "x", first=FIRST), True),  # an added server of an earlier release
+        (DiscoveryView(info("b"), "x", first=FIRST, stage=BOOTSTRAPPING), False),
+        (DiscoveryView(info("b"), "x", first=FIRST, has_term=True, stage=LED), True),
     ],
 )
 def test_initial_server_starts_with_an_empty_log_if_the_cluster_is_running(
@@ -117,14 +99,14 @@ def test_initial_server_starts_with_an_empty_log_if_the_cluster_is_running(
 
 def test_wiped_sole_initial_server_waits_to_be_added() -> None:
     server = searched(Discovery(info("a"), 3, ["b:1"]))
-    server.receive_view(DiscoveryView(info("b"), "x", first=FIRST[:1], coordinated=True, has_term=True), "b:1")
+    server.receive_view(DiscoveryView(info("b"), "x", first=FIRST[:1], has_term=True, stage=LED), "b:1")
     assert server.decision == joins("x")
 
 
 @pytest.mark.parametrize("planned", ["", "b"])
 def test_initial_server_ignores_a_joining_server_that_has_no_log_yet(planned: str) -> None:
     server = searched(Bootstrap(planned).servers["b"])
-    server.receive_view(DiscoveryView(info("d"), "x", coordinated=True))
+    server.receive_view(DiscoveryView(info("d"), "x", stage=LEADERLESS))
     assert server.decision is None
 
 
@@ -163,7 +145,7 @@ def test_planned_server_reports_that_it_waits_for_the_coordinator() -> None:
 @pytest.mark.parametrize("expect", [0, 3])
 def test_server_with_a_new_id_joins_a_running_cluster(first: tuple[tuple[str, str], ...], expect: int) -> None:
     server = searched(Discovery(replace(info("a"), id="new"), expect, ["b:1"]))
-    server.receive_view(DiscoveryView(info("b"), "x", first=first, coordinated=True, has_term=True), "b:1")
+    server.receive_view(DiscoveryView(info("b"), "x", first=first, has_term=True, stage=LED), "b:1")
     assert server.decision == joins("x")
 
 
@@ -185,22 +167,6 @@ def test_planned_server_joins_a_running_cluster_with_other_initial_servers(first
     server = searched(PlannedDiscovery(info("d"), plan_of("abcd")))
     server.receive_view(member("a", LED, first=first), "a:1")
     assert server.decision == joins("x")
-
-
-def test_earlier_release_without_a_log_cannot_make_an_initial_server_drop_its_plan() -> None:
-    server = PlannedDiscovery(info("b"), plan_of("abc"))
-    server.searched()
-    server.receive_view(DiscoveryView(info("d"), "x"))
-    assert "d.global runs a release before 0.3.0" in server.waits_for
-    server.receive_view(DiscoveryView(info("a"), "x", first=FIRST, coordinated=True), "a:1")
-    assert server.decision == Decision("x", History("x"), plan_of("abc"))
-
-
-def test_legacy_cluster_id_confirms_the_plan() -> None:
-    server = searched(PlannedDiscovery(info("b"), plan_of("abc")))
-    cluster_id = legacy_cluster_id(plan_of("abc").servers)
-    server.receive_view(DiscoveryView(info("a"), cluster_id), "a:1")
-    assert server.decision == joins(cluster_id)
 
 
 def test_peer_name_cannot_forge_log_lines() -> None:

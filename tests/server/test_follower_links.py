@@ -12,20 +12,18 @@ LINK = "b", "c"
 @pytest.mark.parametrize(
     ("evidence", "is_broken", "lacks_proof"),
     [
-        (LinkEvidence(), False, False),
-        (LinkEvidence(probed="b"), False, False),
-        (LinkEvidence(probed="bc"), False, True),
-        (LinkEvidence(worked_at={LINK: 4.0}, probed="bc"), False, True),
-        (LinkEvidence(worked_at={LINK: 5.0}, probed="bc"), False, False),
+        (LinkEvidence(), False, True),
+        (LinkEvidence(worked_at={LINK: 4.0}), False, True),
+        (LinkEvidence(worked_at={LINK: 5.0}), False, False),
         (LinkEvidence(failed_at={LINK: 4.0}), True, True),
-        (LinkEvidence({LINK: 4.0}, {LINK: 6.0}, "bc"), False, False),
-        (LinkEvidence({LINK: 7.0}, {LINK: 6.0}, "bc"), True, True),
+        (LinkEvidence({LINK: 4.0}, {LINK: 6.0}), False, False),
+        (LinkEvidence({LINK: 7.0}, {LINK: 6.0}), True, True),
     ],
 )
 def test_later_evidence_counts(evidence, is_broken, lacks_proof):
     assert evidence.broken("cb") == [LINK] * is_broken
     assert evidence.broken("cb", proof_since=5.0) == [LINK] * lacks_proof
-    assert evidence.broken("bd", proof_since=5.0) == []
+    assert evidence.broken("bd") == []
 
 
 def leader_with_a_report():

@@ -12,7 +12,7 @@ from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.peer_messages import REMOVALS_SINCE, PeerInfo, Ping
+from raftsim.server.peer_messages import PeerInfo, Ping
 from raftsim.server.requests import (
     LAGGING,
     OK,
@@ -21,7 +21,6 @@ from raftsim.server.requests import (
     Join,
     Outcome,
     RemovePeer,
-    TransferLeadership,
 )
 from raftsim.sim.world import World
 from raftsim.storm.cluster_queries import converged, leading
@@ -97,22 +96,6 @@ def test_broken_link_does_not_matter_if_a_majority_of_the_successors_is_connecte
     world.cut_links([(first, second), (second, first)])
     assert change(world, **{leader: REMOVE}).kind == OK
     assert elected(world) != leader
-
-
-def test_link_that_lowers_the_failure_tolerance_also_blocks_the_removal_if_it_cannot_be_probed():
-    world = World(3, seed=1, down=["n3"])
-    world.set_peer_protocol("n3", REMOVALS_SINCE - 1)
-    world.start("n3")
-    world.start_pings()
-    assert world.request(elected(world), TransferLeadership(id=world.ids["n1"])).kind == OK
-    world.run(2)
-    world.cut_links([("n2", "n3"), ("n3", "n2")])
-    world.run(5)
-    assert world.status("n1")["autopilot"]["failure_tolerance"] == 0
-    outcome = change(world, n1=REMOVE)
-    assert (outcome.kind, outcome.reason) == (REFUSED, LAGGING)
-    world.heal()
-    assert change(world, n1=REMOVE).kind == OK
 
 
 def test_non_voter_that_just_failed_is_not_promoted():

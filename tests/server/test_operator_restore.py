@@ -35,14 +35,15 @@ def taken(index: int, refused: str = "") -> Outcome:
 
 
 def drive(state: list[bytes], answer: Callable[[RestoreStep], Outcome]) -> tuple[Outcome, list[bytes]]:
-    """Return the restore's outcome and its steps."""
-    requests = restore_steps(state, saved_index=0, peer_protocol=8)  # only the steps that the buffer sees
+    """Return the restore's outcome and the steps that the buffer sees."""
+    requests = restore_steps(state, saved_index=0)
     sent = [next(requests)]
     while True:
         try:
-            sent.append(requests.send(answer(sent[-1])))
+            last = sent[-1]
+            sent.append(requests.send(answer(last) if isinstance(last, RestoreStep) else Outcome(OK)))
         except StopIteration as end:
-            return end.value, [step.data for step in sent]
+            return end.value, [step.data for step in sent if isinstance(step, RestoreStep)]
 
 
 def all_steps(state: list[bytes], restore_index: int) -> list[bytes]:
@@ -370,7 +371,7 @@ def test_restore_is_in_progress_while_the_last_step_is_applied() -> None:
     [
         ({"saved_index": 41}, (42, False)),
         ({"saved_index": 41, "min_index": 7, "same_history": True}, (42, True)),
-        ({"saved_index": 41, "min_index": 90, "peer_protocol": 8}, (90, False)),
+        ({"saved_index": 41, "min_index": 90}, (90, False)),
         ({"saved_index": MAX_RESTORED_INDEX - 1}, (MAX_RESTORED_INDEX, False)),
     ],
 )

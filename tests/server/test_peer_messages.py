@@ -8,7 +8,7 @@ INFO = PeerInfo("a", "a.global", "host:1", 3)
 
 
 def test_supported_peer_protocols() -> None:
-    assert (OLDEST_PROTOCOL, PEER_PROTOCOL, INFO.peer_protocol) == (6, 11, 11)
+    assert (OLDEST_PROTOCOL, PEER_PROTOCOL, INFO.peer_protocol) == (10, 11, 11)
 
 
 def test_new_roster_record_is_unmarked() -> None:

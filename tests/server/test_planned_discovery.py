@@ -75,5 +75,5 @@ def test_only_the_configured_cluster_is_joined() -> None:
     server.receive_view(member("b", LED))
     assert server.decision is None
     assert "cluster 'x'" in server.waits_for
-    server.receive_view(DiscoveryView(info("c"), "y"))
+    server.receive_view(DiscoveryView(info("c"), "y", stage=LED))
     assert server.decision == joins("y")

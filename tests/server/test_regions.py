@@ -70,7 +70,7 @@ def test_same_or_unknown_region_is_not_a_conflict(name: str, region: str, own_re
 
 @pytest.mark.parametrize(
     ("name", "region", "shown"),
-    [("n1.west", "", "n1"), ("n1.example.west", "west", "n1.example"), ("", "west", "id"), ("n\n", "west", "'n\\n")],
+    [("n1.example.west", "west", "n1.example"), ("", "west", "id"), ("n\n", "west", "'n\\n")],
 )
 def test_region_conflict_identifies_the_server(name: str, region: str, shown: str) -> None:
     assert region_conflict(PeerInfo("id", name, "n1:1", 3), region, "east").startswith(f"{shown} is in region west,")

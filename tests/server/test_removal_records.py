@@ -9,7 +9,7 @@ from raftsim.raft.entry_serialization import config_from_plain, config_to_plain
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.roles import REMOVE
 from raftsim.server.peer_messages import PeerInfo
-from raftsim.server.requests import OK, ChangeMembership, Join, Relay, RemovePeer
+from raftsim.server.requests import OK, ChangeMembership, Relay, RemovePeer
 from tests.server.harness import leader_of_three, run_with
 
 
@@ -20,39 +20,13 @@ def leader_with_peers(**protocols):
     return station
 
 
-@pytest.mark.parametrize(
-    ("protocols", "is_recorded"),
-    [
-        ({"b": 10, "c": 10}, True),
-        ({"b": 10}, True),
-        ({"c": 10}, False),
-        ({"b": 9, "c": 10}, False),
-        ({"b": 10, "c": 9}, False),
-    ],
-)
-def test_removal_is_recorded_only_if_every_recipient_can_decode_it(protocols, is_recorded):
+@pytest.mark.parametrize("protocols", [{"b": 10, "c": 11}, {}])
+def test_removal_is_recorded_even_if_a_member_was_never_seen(protocols):
     station = leader_with_peers(**protocols)
     outcomes = station.ask(RemovePeer(id="c"))
     run_with(station, "bc", 0.5)
     assert outcomes[0].kind == OK
-    assert len(config_to_plain(station.node.raft.config)) == (8 if is_recorded else 6)
-
-
-@pytest.mark.parametrize(("known", "is_recorded"), [("b", False), ("c", False), ("bc", True)])
-def test_cleanup_does_not_shut_out_a_server_that_may_have_missed_the_upgrade(known, is_recorded):
-    station = leader_with_peers(**dict.fromkeys(known, 10))
-    outcomes = station.ask(ChangeMembership(((REMOVE, "c", ""),), "dead"))
-    run_with(station, "b", 0.5)
-    assert outcomes[0].kind == OK
-    assert bool(station.node.raft.config.removed) == is_recorded
-
-
-def test_first_record_shows_for_good_that_the_upgrade_is_complete():
-    station = leader_with_peers(b=10, c=10)
-    for request in (RemovePeer(id="c"), Join("c", "c"), Join("unknown", "d"), RemovePeer(id="c")):
-        station.ask(request)
-        run_with(station, "bc", 0.5)
-    assert station.node.raft.config.removed == (Removal("c", 6, "requested", "process c"),)
+    assert [removal.id for removal in station.node.raft.config.removed] == ["c"]
 
 
 def test_records_outlast_joint_consensus():

@@ -43,10 +43,9 @@ def evidence_for(voters="abc", addresses=None, links=None, **members):
         leader="a",
         config=Config(voters=tuple(voters), servers=servers),
         records={id: MemberRecord(id, **members.get(id, {})) for id in voters},
-        links=links or LinkEvidence(probed=voters),
+        links=links or LinkEvidence(),
         now=NOW,
         confirms_changes=True,
-        allows_removal_records=lambda _: True,
     )
 
 
@@ -67,7 +66,7 @@ PROBED = replace(WAIT, probed_from=NOW - SILENCE_S - 0.1)
 
 
 def working(voters, *, but=(), at=NOW - 1):
-    return LinkEvidence({}, {link: at for link in combinations(voters, 2) if "".join(link) not in but}, voters)
+    return LinkEvidence({}, {link: at for link in combinations(voters, 2) if "".join(link) not in but})
 
 
 @pytest.mark.parametrize("request_", [LEAVE, ChangeMembership(((LEARNER, "a", ""),))])
@@ -99,12 +98,6 @@ def test_probe_from_before_the_request_proves_nothing():
 def test_majority_of_the_successors_must_be_usable_and_connected(voters, broken, members, is_safe):
     decision = plan_request(LEAVE, PROBED, evidence_for(voters, links=working(voters, but=broken), **members))
     assert decision == (removal_of("a") if is_safe else Refuse(BROKEN_LINK, ("b", "c")))
-
-
-def test_link_that_cannot_be_probed_only_counts_if_it_was_reported():
-    assert plan_request(LEAVE, WAIT, evidence_for(links=LinkEvidence(probed="b"))) == removal_of("a")
-    reported = LinkEvidence(failed_at={("b", "c"): NOW}, probed="b")
-    assert plan_request(LEAVE, PROBED, evidence_for(links=reported)) == Refuse(BROKEN_LINK, ("b", "c"))
 
 
 def test_successors_only_matter_if_the_leader_gives_up_its_vote():
@@ -190,11 +183,6 @@ def test_new_server_only_replaces_an_unreachable_member(member, wait, decision):
 )
 def test_removal_keeps_out_a_process_that_was_running(member, join_id, decision):
     assert plan_request(RemovePeer(id="c"), WAIT, evidence_for(c=member | {"join_id": join_id})) == decision
-
-
-def test_removal_has_no_record_and_does_not_wait_if_a_member_could_not_read_it():
-    evidence = replace(evidence_for(c={"join_id": "process"}), allows_removal_records=lambda _: False)
-    assert plan_request(RemovePeer(id="c"), WAIT, evidence) == [Change(REMOVE, "c")]
 
 
 # Rejections by the protocol

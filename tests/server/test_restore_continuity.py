@@ -14,8 +14,17 @@ from raftsim.server.lock_expiry import LEASE_TTLS
 from raftsim.server.node import Node
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.operator_restore import restore_steps
-from raftsim.server.peer_messages import PEER_PROTOCOL
-from raftsim.server.requests import INVALID, OK, REFUSED, TOO_OLD, Command, Outcome, Query, ReadState, RenewLock
+from raftsim.server.requests import (
+    INVALID,
+    OK,
+    REFUSED,
+    Command,
+    Outcome,
+    Query,
+    ReadState,
+    RenewLock,
+    RestoreStep,
+)
 from raftsim.sim.world import World
 
 Backup = tuple[int, list[bytes], str]  # an archive's index, state, and history ID
@@ -262,32 +271,20 @@ def test_holder_that_both_histories_know_keeps_the_longer_lease() -> None:
 # Earlier releases
 
 
-def test_restore_by_earlier_release_keeps_legacy_semantics() -> None:
-    world = World(1, peer_protocol=8)
+def test_unannounced_restore_in_the_log_keeps_its_meaning() -> None:
+    world = World(1)
     write(world)
     _, state, _ = save(world)
     acquire(world, "holder")
-    outcome = try_restore(world, (HIGH, state, ""), peer_protocol=8)
-    assert try_restore(world, (HIGH, state, ""), peer_protocol=8, min_index=HIGH).reason == TOO_OLD
+    steps = restore_steps(state, saved_index=HIGH)
+    request = next(steps)
+    while isinstance(request, RestoreStep):
+        request = steps.send(world.request("n1", request))
+    outcome = world.request("n1", steps.send(Outcome(OK)))  # Releases before 0.4.0 didn't log the announcement.
     world.stop("n1")
-    world.set_peer_protocol("n1", PEER_PROTOCOL)
     world.restart("n1")
     assert ask(world, get("app"))["index"] == outcome.value["index"]
     assert ask(world, get("job"))["variable"] is None
-
-
-def test_upgraded_leader_refuses_the_steps_that_an_old_server_forwards() -> None:
-    world = World(3, seed=3)
-    backup = save(world)
-    old = next(name for name in world.names if name != elected(world))
-    world.stop(old)
-    world.set_peer_protocol(old, 8)
-    world.restart(old)
-    world.run(1)
-    restoring = world.restore(old, backup[1])
-    world.run(1)
-    assert restoring.outcome is not None
-    assert (restoring.outcome.kind, restoring.outcome.reason) == (REFUSED, TOO_OLD)
 
 
 def test_dead_member_does_not_prevent_a_restore() -> None:

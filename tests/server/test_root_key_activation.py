@@ -10,7 +10,7 @@ from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.root_keys import ACTIVE, PREPUBLISHED, Keyring, RootKey
 from raftsim.machine.standard import standard_machine
-from raftsim.server.requests import BUSY, OK, REFUSED, TOO_OLD, UNREACHABLE, Command, Outcome, Request
+from raftsim.server.requests import OK, Command, Outcome, Request
 from raftsim.server.root_key_activation import RootKeyActivation
 
 
@@ -67,16 +67,6 @@ def test_activation_does_not_overwrite_a_concurrent_rotation() -> None:
     assert leader.submitted
     leader.apply(Keyring.initial("rotated").command())
     assert leader.commit() == "rotated"
-
-
-@pytest.mark.parametrize(("reason", "active"), [(TOO_OLD, "due"), (BUSY, "initial"), (UNREACHABLE, "initial")])
-def test_activation_is_retried_unconditionally_only_for_old_servers(reason: str, active: str) -> None:
-    leader = Leader(due=1)
-    leader.tick(2)
-    _, done = leader.submitted.pop()
-    done(Outcome(REFUSED, reason=reason))
-    assert not any(leader.acl.check_command(data) for data, _ in leader.submitted)  # valid in every peer protocol
-    assert leader.commit() == active
 
 
 @pytest.mark.parametrize(

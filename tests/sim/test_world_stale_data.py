@@ -4,7 +4,7 @@ import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.final_repair import converge
-from raftsim.server.cluster_id import legacy_cluster_id
+from raftsim.server.cluster_id import new_cluster_id
 from raftsim.server.requests import OK, REFUSED, Join, Outcome
 from raftsim.sim import world as world_module
 from raftsim.sim.disk import FORMS, DiskModel, Form
@@ -69,7 +69,7 @@ def test_a_stale_added_server_is_rejected() -> None:
 
 def test_legacy_cluster_id_lets_stale_server_return_old_values(monkeypatch: pytest.MonkeyPatch) -> None:
     """Show that the cluster ID is the only thing that keeps the stale server out."""
-    monkeypatch.setattr(world_module, "new_cluster_id", lambda servers, _: legacy_cluster_id(servers))
+    monkeypatch.setattr(world_module, "new_cluster_id", lambda servers, _: new_cluster_id(servers, ""))
     values = set()
     for seed in range(5):
         world = World(3, seed=seed, checkers=False)

@@ -1,6 +1,7 @@
 """Lifecycle mutants: an agent mishandles a bootstrap, a join, a forced recovery, or a backup."""
 
-from typing import Final
+from math import inf
+from typing import Any, Final
 
 from raftsim.bughunt.mutants.mutant import edit, in_agent_tier, load, mutant, replace
 
@@ -17,7 +18,7 @@ def session_id_from_index() -> None:
     An old client and a new client can then share an ID. One gets the other's cached result, so its write is
     acknowledged but never stored.
     """
-    replace(load("server.session_binding:SessionBinding"), "to_propose", lambda _, registration, __: registration)
+    replace(load("server.request_router"), "bind_registration", lambda registration, *_: registration)
     edit(
         load("client.server_choice:Connections"),
         "send",
@@ -279,12 +280,18 @@ def rollback_ends_joining() -> None:
 
     A rollback leaves no record, so the server never asks to join again.
     """
-    edit(
-        load("server.unrecorded_removal:UnrecordedRemoval"),
-        "config_changed",
-        ("self._was_removed_from(self._config)", "self._config.address(raft.id)"),
-        ("self._could_be_recorded(self._config)", "raft.config.removal(raft.id)"),
-    )
+    node_class = load("server.node:Node")
+    turn = node_class.turn
+
+    def turn_and_guess(node: Any) -> None:
+        turn(node)
+        raft = node.raft
+        is_member = raft.config.address(raft.id) is not None
+        if is_member != getattr(node, "was_member", False):
+            node.was_member = is_member
+            node.standing._refused_at = -inf if is_member or raft.config.removal(raft.id) else inf
+
+    replace(node_class, "turn", turn_and_guess)
 
 
 @in_agent_tier("joins:removal_behind_a_balancer")

@@ -208,4 +208,5 @@ def cluster_id_from_addresses() -> None:
 
     Source: Raft section 5.3 (Log Matching holds only within one cluster); raftsim before 0.3.0
     """
-    replace(cluster_id, "new_cluster_id", lambda servers, _: cluster_id.legacy_cluster_id(servers))
+    new_cluster_id = cluster_id.new_cluster_id
+    replace(cluster_id, "new_cluster_id", lambda servers, _: new_cluster_id(servers, ""))

@@ -16,7 +16,6 @@ from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.raft.state import RaftState
 from raftsim.server.node import Node
-from raftsim.server.rolling_upgrades import UpgradeGate
 
 SEARCH_DEPTH: Final = 4  # maximum number of entries that `probe_stops` searches backward
 
@@ -314,15 +313,3 @@ def no_opening_entry() -> None:
     Source: Raft section 8; redisraft#22, adjoint-io/raft#41
     """
     edit(RaftState, "lead", ("self.append_own(Entry(self.term, NOOP))", "self.log.last_index"))
-
-
-@mutant("B73", "a new entry type is used before all servers support it", needs=("crash",), failed_check="expectation")
-def newest_is_enough() -> None:
-    """An upgraded server appends log entries that older servers don't understand.
-
-    The older servers replicate the entry, fail to apply it, and stop. A single client request during an upgrade can
-    therefore take down the cluster.
-
-    Source: etcd's cluster version; Nomad's ServersMeetMinimumVersion; Raft section 5.3
-    """
-    replace(UpgradeGate, "refusal", lambda *_: None)

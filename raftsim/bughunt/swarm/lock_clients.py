@@ -64,7 +64,7 @@ class LockClients:
 
     def require_available(self) -> None:
         """Require a healthy cluster to give the lock to a new client once the last lease has expired."""
-        if not self._attempts or _may_have_old_member(self._world):
+        if not self._attempts:
             return
         world, holders, start = self._world, len(self._holders), self._world.now
         while len(self._holders) == holders:
@@ -133,14 +133,6 @@ class LockClients:
     def _retry_release(self, holder: _Holder, outcome: Outcome) -> None:
         if outcome.kind != OK:
             self._world.after(RETRY_S, partial(self._renew_or_finish, holder, is_done=True))
-
-
-def _may_have_old_member(world: World) -> bool:
-    """Return whether locks are unavailable because a member's release is unknown (server/rolling_upgrades.py)."""
-    node = world.hosts[elected(world)].node
-    assert node is not None
-    unknown = node.raft.config.members() - node.failure_detector.roster.known.keys()
-    return bool(unknown) and not node.continuity.upgraded
 
 
 def _succeeded(outcome: Outcome) -> bool:

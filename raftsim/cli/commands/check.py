@@ -16,6 +16,7 @@ from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.live.on_product import product_of
 from raftsim.scenario.load_by_name import bad_input, load_one, skip_reasons
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.old_protocols import protocol_problem
 from raftsim.scenario.steps.scenario_parts import runs_commands
 from raftsim.scenario.tiers import tier_problem
 
@@ -51,6 +52,9 @@ def check(*, file: tuple[str, ...], on: str) -> None:
             continue
         except BadScenario as error:
             problems += error.lines()
+            continue
+        if not on and (reason := protocol_problem(scenario)):
+            _show_valid(scenario.file, f"but {reason}")
             continue
         if reason := _problem(name, scenario, on):
             problems.append(f"{scenario.file}: error: {reason}")

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import click
 
-from raftsim.api_client.client import Client, record, reported
+from raftsim.api_client.client import Client, reported
 from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
@@ -112,16 +112,8 @@ def restore(client: Client, *, file: str, min_index: int | None) -> None:
     except OSError as error:
         raise Failure(f"Error opening snapshot file: {quote(open_error(error))}") from error
     with archive, reported("Failed to get restore snapshot"):
-        if min_index:
-            _require_min_index(client)
         client.upload("PUT", PATH, archive, min_index=str(min_index or ""))
     print("Snapshot Restored")
-
-
-def _require_min_index(client: Client) -> None:
-    """Raise Failure if the server would silently ignore `min_index`."""
-    if "index_offset" not in record(client.read("/v1/raftsim/status")):
-        raise Failure("Error: the server is too old for -min-index, so nothing was restored. Upgrade it to 0.4.0.")
 
 
 @snapshot.command(

@@ -5,7 +5,6 @@ from collections.abc import Generator, Mapping
 from typing import Any, Final
 
 from raftsim.http.errors import HttpError, multierror
-from raftsim.http.node_requests import WithFallback
 from raftsim.http.params import check_region
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import AclInfo, ServerInfo
@@ -34,14 +33,13 @@ def invalid(kind: str, problem: str) -> HttpError:
     return HttpError(400, f"{kind} 0 invalid: {multierror(problem)}")
 
 
-def store(token: Token) -> Generator[Request | WithFallback, Outcome, dict[str, Any]]:
+def store(token: Token) -> Generator[Request, Outcome, dict[str, Any]]:
     """Store a new token and return the command's result. Raises HttpError if the token wasn't stored."""
-    older_command = Command(create_command(token))
-    result: dict[str, Any] = (yield WithFallback(Command(add_command(token)), older_command)).value
+    result: dict[str, Any] = (yield Command(add_command(token))).value
     if result["result"] == acl_machine.FULL:
         # The leader removes expired tokens only after a delay, and may never do so if leadership changes often. The
-        # older command removes them itself, which frees up space for the new token.
-        result = (yield older_command).value
+        # other command removes them itself, which frees up space for the new token.
+        result = (yield Command(create_command(token))).value
     if result["result"] == acl_machine.TAKEN:
         raise HttpError(400, "another token already uses this accessor ID or secret ID; nothing was changed")
     if result["result"] == acl_machine.FULL:
@@ -49,10 +47,10 @@ def store(token: Token) -> Generator[Request | WithFallback, Outcome, dict[str, 
     return result
 
 
-def store_if_unchanged(policies_index: int, command: bytes) -> Generator[WithFallback, Outcome, dict[str, Any]]:
+def store_if_unchanged(policies_index: int, command: bytes) -> Generator[Request, Outcome, dict[str, Any]]:
     """Apply a policy command unless a policy has changed since `policies_index`, and return the command's result."""
     conditional = Command(if_unchanged_command(policies_index, command))
-    result: dict[str, Any] = (yield WithFallback(conditional, older=Command(command))).value
+    result: dict[str, Any] = (yield conditional).value
     return result
 
 

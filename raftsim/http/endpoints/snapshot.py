@@ -118,7 +118,6 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
         joined = await work.request(ReadMembership())
         if joined.kind != OK:
             return failure_response(joined)
-    peer_protocol = info.node.status(measured=False)["peer_protocol"]
     try:
         meta, size = await work.in_slices(check_archive(file, MAX_BYTES))
         meta.check(size)
@@ -126,9 +125,7 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
         if isinstance(state, Outcome):
             return failure_response(state)
         same_history = bool(meta.history_id) and meta.history_id == info.history_id
-        steps = restore_steps(
-            state, saved_index=meta.index, min_index=min_index, same_history=same_history, peer_protocol=peer_protocol
-        )
+        steps = restore_steps(state, saved_index=meta.index, min_index=min_index, same_history=same_history)
         outcome = await _propose_state(work, steps)
     except ArchiveError as error:
         leader = await work.request(ReadMembership())  # Nomad reports a missing leader before a bad archive

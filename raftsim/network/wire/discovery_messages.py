@@ -12,7 +12,7 @@ from raftsim.network.wire.frames import (
 )
 from raftsim.network.wire.message_codec import ADDRESS, HISTORY, INCARNATION, INFO
 from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, OPTIONAL_NUMBER, TEXT, Family, Field, Form
-from raftsim.network.wire.refusal import unpack_unless_refused
+from raftsim.network.wire.refusal import require_recent_release, unpack_unless_refused
 from raftsim.raft.config import Server
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery_view import MAX_INITIAL_SERVERS, DiscoveryView
@@ -50,7 +50,7 @@ class Answer:
     `removal` is the log index of the sender's removal if that's the reason, and 0 otherwise.
 
     `is_stranger` answers an `indirect` request from a server without a cluster. It means that the leader's current
-    configuration doesn't have the sender. Releases before 0.6.0 never set it.
+    configuration doesn't have the sender.
     """
 
     view: DiscoveryView
@@ -176,5 +176,7 @@ def _decode(payload: bytes) -> DiscoveryRequest | Answer:
                 f"discovery protocol mismatch: received version {version}, expected version {DISCOVERY_VERSION}"
             )
         case (str(magic), int(), *rest) if magic == DISCOVERY_MAGIC:
-            return _DISCOVERY_MESSAGES.from_plain(tuple(rest))
+            message = _DISCOVERY_MESSAGES.from_plain(tuple(rest))
+            require_recent_release(message.view.info)
+            return message
     raise ProtocolViolation("the remote side doesn't speak the raftsim peer protocol")

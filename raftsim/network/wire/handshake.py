@@ -16,7 +16,7 @@ from raftsim.network.wire.frames import frame
 from raftsim.network.wire.message_codec import HISTORY, INCARNATION, INFO
 from raftsim.network.wire.packing import pack
 from raftsim.network.wire.records import DATA, FLAG, TEXT, Family, Form
-from raftsim.network.wire.refusal import OtherCluster, unpack_unless_refused
+from raftsim.network.wire.refusal import OtherCluster, require_recent_release, unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.history import History, peer_conflict
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo
@@ -30,10 +30,9 @@ class Hello:
     """The first message on a link.
 
     `process` is a random string that's unique to each process, and `nonce` is used to prove the shared key.
-    `reads_urgent` means that the sender accepts urgent messages on the connections that it dials (transport.py).
+    `reads_urgent` is always true. A server with 0.6.0 sends no urgent messages without it (transport.py).
     `incarnation` and `is_empty_founder` describe the sender's disk (server/initial_disks.py).
     `target` is the ID of the server that the dialer wants to reach. It's empty in the acceptor's Hello.
-    Earlier releases don't send these fields, `region`, or `history`.
     """
 
     cluster_id: str
@@ -42,7 +41,7 @@ class Hello:
     process: str = ""
     nonce: bytes = b""
     history: History | None = None
-    reads_urgent: bool = False
+    reads_urgent: bool = True
     incarnation: int = 0
     is_empty_founder: bool = False
     target: str = ""
@@ -84,15 +83,11 @@ def encode_hello(hello: Hello) -> bytes:
 def read_hello(payload: bytes, own_version: int = PEER_PROTOCOL) -> Hello:
     """Decode the Hello in `payload`.
 
-    Raises ProtocolViolation if the sender is incompatible with protocol version `own_version`.
+    Raises ProtocolViolation if the sender no longer supports `own_version`. The Hello of a server that's too old is
+    still decoded, because its dial must keep an empty server from bootstrapping another cluster.
     """
     match unpack_unless_refused(payload):
         case (str(magic), int(peer_version), *rest) if magic == MAGIC:
-            if peer_version < OLDEST_PROTOCOL:
-                raise ProtocolViolation(
-                    f"peer protocol mismatch: the peer uses version {peer_version}, but this server supports "
-                    f"{OLDEST_PROTOCOL} to {own_version}"
-                )
             match rest:
                 case [int(oldest), *_] if oldest > own_version:
                     raise ProtocolViolation(
@@ -111,6 +106,7 @@ def accept_hello(payload: bytes, own_hello: Hello) -> Hello:
     Raises ProtocolViolation with the reason if this server must not connect to the peer.
     """
     hello = read_hello(payload, own_hello.info.peer_protocol)
+    require_recent_release(hello.info)
     if conflict := peer_conflict(
         hello.info.name, hello.cluster_id, hello.history, own_hello.cluster_id, own_hello.history
     ):

@@ -36,7 +36,7 @@ from raftsim.raft.log import COMMAND, INCARNATIONS, Entry, SnapshotMeta
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server import requests
 from raftsim.server.history import History
-from raftsim.server.peer_messages import OLDEST_PROTOCOL, Known, MemberInfo, PeerInfo, PeerMessage, Ping, Probe
+from raftsim.server.peer_messages import OLDEST_STORED_PROTOCOL, Known, MemberInfo, PeerInfo, PeerMessage, Ping, Probe
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Outcome, Request
 from raftsim.server.roster import LEAVING, MAX_SEEN, PRUNED
 
@@ -54,7 +54,20 @@ ADDRESS: Final = Field(_read_address)
 
 INFOS: Final = Family[PeerInfo](
     "a server description",
-    Form(1, PeerInfo, ID, TEXT, ADDRESS, NUMBER, TEXT, TEXT, NUMBER, TEXT, FLAG, later=(OLDEST_PROTOCOL, "", False)),
+    Form(
+        1,
+        PeerInfo,
+        ID,
+        TEXT,
+        ADDRESS,
+        NUMBER,
+        TEXT,
+        TEXT,
+        NUMBER,
+        TEXT,
+        FLAG,
+        later=(OLDEST_STORED_PROTOCOL, "", False),
+    ),
 )
 INFO: Final = Field(INFOS.from_plain, INFOS.to_plain)
 _HISTORIES: Final = Family[History]("a history", Form(1, History, ID, NUMBER))
@@ -132,7 +145,8 @@ REQUESTS: Final = Family[Request](
     Form(7, requests.ReadIndex),
     Form(8, requests.ReadStatus, FLAG),
     Form(9, requests.RestoreStep, DATA),
-    Form(10, requests.Join, ID, ADDRESS, TEXT, OPTIONAL_NUMBER, FLAG, later=("", None, False)),
+    # 0.6.0 reads a fifth field of a Join as a flag.
+    Form(10, requests.Join, ID, ADDRESS, TEXT, OPTIONAL_NUMBER, later=("", None)),
     Form(11, requests.RenewLock, TEXT, TEXT, TEXT),
 )
 OUTCOMES: Final = Family[Outcome]("an outcome", Form(1, Outcome, OUTCOME_KIND, PLAIN, TEXT, PLAIN, FLAG))

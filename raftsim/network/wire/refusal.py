@@ -5,6 +5,8 @@ from typing import Any, Final
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.packing import pack, unpack
 from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.cluster_id import printable
+from raftsim.server.peer_messages import OLDEST_RELEASE, PeerInfo
 
 _MAGIC: Final = "raftsim-refusal"
 _IDENTITY_TAKEN: Final = "identity taken"
@@ -17,6 +19,20 @@ class IdentityTaken(ProtocolViolation):
 
 class OtherCluster(ProtocolViolation):
     """The peer belongs to another cluster or history. Every retry fails the same way until an operator steps in."""
+
+
+class OldPeer(ProtocolViolation):
+    """The peer's release is too old. It can't work that out from a Hello, so it gets the message in a refusal."""
+
+
+def require_recent_release(info: PeerInfo) -> None:
+    """Raise OldPeer if the server can't share a cluster with this release."""
+    if info.is_too_old:
+        raise OldPeer(
+            f"{printable(info.name)} runs a release before {OLDEST_RELEASE}, so it can't connect to servers with a "
+            f"later release than that. Upgrade every server to {OLDEST_RELEASE} first, or stop all servers and upgrade "
+            "them together"
+        )
 
 
 def encode_refusal(reason: str, *, identity_taken: bool = False) -> bytes:

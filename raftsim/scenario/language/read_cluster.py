@@ -22,7 +22,7 @@ from raftsim.scenario.model import selectors
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 from raftsim.scenario.model.zone_names import zone_called
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
+from raftsim.server.peer_messages import OLDEST_STORED_PROTOCOL, PEER_PROTOCOL
 from raftsim.sim.server_identities import Identity
 
 SNAPSHOT: Final = ("snapshot_threshold_entries", "trailing_entries")
@@ -194,7 +194,7 @@ def with_frequent_snapshots(cluster: ScenarioCluster) -> ScenarioCluster:
 
 
 def peer_protocol(field: Field) -> int:
-    return field.integer(OLDEST_PROTOCOL, PEER_PROTOCOL)
+    return field.integer(OLDEST_STORED_PROTOCOL, PEER_PROTOCOL)
 
 
 def _snapshot(field: Field) -> tuple[NodeSettings, bool]:

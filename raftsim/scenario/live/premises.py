@@ -14,12 +14,15 @@ from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.live.on_product import pre_vote_on, product_of, refusal, with_product_timeouts
 from raftsim.scenario.model.conditions import Latency, Unavailable
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.old_protocols import protocol_problem
 from raftsim.scenario.steps.operator_actions import Join, Leave, Promote, Remove
 from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps
 
 
 def skip_reason(scenario: Scenario) -> str:
     """Return why the scenario can't run on its product, or "" if it can or has no product."""
+    if problem := protocol_problem(scenario):
+        return problem
     if not scenario.on:
         return ""
     if unsupported := refusal(scenario):

@@ -8,7 +8,6 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import Final
 
-from raftsim.machine.base import CONTINUITY_SINCE
 from raftsim.server.requests import OK, Command, Outcome, RenewLock, RestoreStep
 from raftsim.sim.world import World
 from raftsim.storm.promises.check_names import LEASES
@@ -52,8 +51,6 @@ class Leases(Promises):
                 self._requests[received] = lease, self._clocks()
         else:
             self._has_restore = True
-            for lease in self._leases.values():
-                lease.may_have_ended |= received.node.info.peer_protocol < CONTINUITY_SINCE
 
     def _on_command(self, received: Received, data: bytes) -> None:
         if not (b"acquire" in data or b"release" in data or b"expire" in data):  # Most commands needn't be decoded.

@@ -75,7 +75,6 @@ OTHERS = {
     "lease-from-the-answer": "leases; only an unread time differs",
     "loss-told-without-end": "lost disks",
     "single-voter-without-patience": "leases",
-    "newest-is-enough": "all servers have one version",
     "stale-write-completion": "a write ends before the next input",
     "rollback-overwrites-change": "a rollback, which needs membership changes",
 }

@@ -126,15 +126,10 @@ def test_restore(stub: Stub, here: Path) -> None:
     assert run("operator", "snapshot", "restore", "it.snap", NOMAD_ADDR=stub.address) == (1, "", error)
 
 
-def test_min_index_is_sent_only_to_a_server_that_honors_it(stub: Stub, here: Path) -> None:
+def test_min_index_is_sent(stub: Stub, here: Path) -> None:
     (here / "it.snap").write_text(BODY)
     words = ("operator", "snapshot", "restore", "-min-index=500", "it.snap")
     stub.on("PUT", PATH)
-    stub.on("GET", "/v1/raftsim/status", {"peer_protocol": 8})
-    code, _, error = run(*words, NOMAD_ADDR=stub.address)
-    assert (code, "too old for -min-index" in error) == (1, True)
-    assert stub.asked == []
-    stub.on("GET", "/v1/raftsim/status", {"peer_protocol": 9, "index_offset": 0})
     assert run(*words, NOMAD_ADDR=stub.address).code == 0
     assert stub.asked[-1] == ("PUT", f"{PATH}?min_index=500")
 

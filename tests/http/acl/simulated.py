@@ -22,7 +22,6 @@ from raftsim.machine.base import run_to_completion
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.simulated.sim_agent import SimAcl, SimAgent
 from raftsim.scenario.simulated.sim_target import SimTarget
-from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.server.requests import OK, ContactServers, Outcome, Request
 from raftsim.sim.world import World
 from tests.http.fakes import FakeFaults
@@ -68,9 +67,9 @@ class _Agent(SimAgent):
 class SimulatedAclCluster:
     """`leader` and `follower` are names. `ahead_s`: by how much the wall clocks of some servers are wrong."""
 
-    def __init__(self, peer_protocol: int = PEER_PROTOCOL, *, seed=1, observers=(), **settings) -> None:
+    def __init__(self, *, seed=1, observers=(), **settings) -> None:
         self.ahead_s: dict[str, float] = {}
-        cluster = {"nodes": 3, "acl": True, "peer_protocol": peer_protocol, **settings}
+        cluster = {"nodes": 3, "acl": True, **settings}
         self.target = SimTarget(scenario_from_head({"name": "acl", "cluster": cluster}, ""), seed, observers)
         assert self.target.wait(lambda: self.target.leader() is not None, PATIENCE_S)
         self.leader = self.target.leader() or ""

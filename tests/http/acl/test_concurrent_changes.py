@@ -6,7 +6,6 @@ from typing import Any
 import pytest
 
 from raftsim.machine import acl_machine
-from raftsim.server.peer_messages import PEER_PROTOCOL
 from tests.http.acl.simulated import Reply, SimulatedAclCluster
 
 VIEWER = {"Name": "viewer", "Policies": [{"Name": "p"}]}
@@ -15,10 +14,9 @@ Way = tuple[str, str]
 WAYS = list(product(("leader", "follower"), repeat=2))
 
 
-@pytest.fixture(params=[PEER_PROTOCOL, 7])
-def servers(request: pytest.FixtureRequest) -> SimulatedAclCluster:
-    """With peer protocol 7, the servers don't support any of the newer commands."""
-    return SimulatedAclCluster(peer_protocol=request.param)
+@pytest.fixture
+def servers() -> SimulatedAclCluster:
+    return SimulatedAclCluster()
 
 
 def both(servers: SimulatedAclCluster, via: Way, *requests: tuple[Any, ...]) -> list[int]:

@@ -196,9 +196,10 @@ def test_only_the_last_step_of_a_restore_may_revoke_tokens(cluster, is_finished,
     world = world_of(cluster)
     state = list(world.request(cluster.leader, ReadState()).value.parts)
     token = management_token(cluster)
-    steps = restore_steps([b"".join(state)], saved_index=0, peer_protocol=8)
+    steps = restore_steps([b"".join(state)], saved_index=0)
     part = steps.send(world.request(cluster.leader, next(steps)))
-    end = steps.send(world.request(cluster.leader, part))
+    announcement = steps.send(world.request(cluster.leader, part))
+    end = steps.send(world.request(cluster.leader, announcement))
     lose_followers(cluster)
     if is_finished:
         world.submit(cluster.leader, end)

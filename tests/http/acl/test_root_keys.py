@@ -11,7 +11,6 @@ from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_roles import objects, put_object_command
 from raftsim.machine.root_keys import ACTIVE, Keyring, RootKey, is_in_use
 from raftsim.machine.variables import Variables
-from raftsim.server.peer_messages import PEER_PROTOCOL
 from tests.http.acl.simulated import SimulatedAclCluster
 
 KEYRING = "/v1/operator/keyring"
@@ -81,9 +80,8 @@ def test_full_rotation_moves_variables_to_the_new_key(servers: SimulatedAclClust
     assert remove(servers, full) == "root key in use, cannot delete"
 
 
-@pytest.mark.parametrize("peer_protocol", [PEER_PROTOCOL, 7])
-def test_prepublished_keys_become_active_in_order(peer_protocol: int) -> None:
-    servers = SimulatedAclCluster(peer_protocol)
+def test_prepublished_keys_become_active_in_order() -> None:
+    servers = SimulatedAclCluster()
     [old] = states(servers)
     now_ns = write(servers, "a")["ModifyTime"]
     later, sooner = (rotate(servers, f"publish_time={now_ns + seconds * 10**9}") for seconds in (10, 4))

@@ -76,7 +76,7 @@ requests: st.SearchStrategy[Request] = st.one_of(
     st.builds(ReadMembership, st.booleans()),
     st.builds(RenewLock, st.text(), st.text(), st.text()),
     st.builds(RemovePeer, id=texts),
-    st.builds(Join, ids, st.just("[::1]:4647"), texts, st.none() | numbers, st.booleans()),
+    st.builds(Join, ids, st.just("[::1]:4647"), texts, st.none() | numbers),
     st.builds(RemovePeer, address=texts),
     st.builds(ChangeMembership, st.lists(changes, max_size=3).map(tuple), texts),
     st.builds(TransferLeadership, st.none() | texts, st.none() | texts),

@@ -47,7 +47,7 @@ views = st.builds(
     coordinated=st.booleans(),
     has_term=st.booleans(),
     history=st.none() | st.builds(History, strategies.ids, strategies.numbers),
-    reported_stage=strategies.texts,
+    stage=strategies.texts,
     configured_id=strategies.texts,
     started=st.lists(st.tuples(strategies.ids, st.integers(0, 2**48)), max_size=3).map(tuple),
 )
@@ -135,14 +135,14 @@ def test_wire_layout_is_stable() -> None:
         process="p",
         has_term=True,
         history=History("h", 2),
-        reported_stage="stage",
+        stage="stage",
         configured_id="id",
         started=(("n3", 7),),
         incarnation=8,
         first_disks=(Server("n4", "d:5", 9),),
     )
     required = (1, PLAIN_INFO, "c", 3, ("a:1",), True, (("n2", "b:2"),))
-    plain = (*required, ((1, "eu", "c:3", "http://c:4"),), "p", False, True, (1, "h", 2), "stage", "id", (("n3", 7),))
+    plain = (*required, ((1, "eu", "c:3", "http://c:4"),), "p", True, True, (1, "h", 2), "stage", "id", (("n3", 7),))
     plain += (8, ((1, "n4", "d:5", 9),))
     request = ("raftsim-knock", 2, 1, plain, False, b"", None, False, "")
     assert payload_of(DiscoveryRequest(view)) == msgpack.packb(request)
@@ -160,7 +160,9 @@ def test_invalid_initial_disks_are_rejected(second: Server, reason: str) -> None
 
 def test_fields_omitted_by_older_servers_get_defaults() -> None:
     payload = msgpack.packb(("raftsim-knock", 2, 1, (1, PLAIN_INFO, "", 0, (), False, ()), True))
-    assert decode_discovery_request(payload) == DiscoveryRequest(DiscoveryView(INFO), joins=True)
+    assert decode_discovery_request(payload) == DiscoveryRequest(
+        DiscoveryView(INFO, coordinated=False, stage=""), joins=True
+    )
 
 
 @pytest.mark.parametrize(

@@ -8,8 +8,9 @@ import pytest
 from hypothesis import given
 
 from raftsim.network.wire.frames import FrameDecoder
-from raftsim.network.wire.handshake import HELLOS, Hello, accept_hello, encode_hello
+from raftsim.network.wire.handshake import HELLOS, Hello, accept_hello, encode_hello, read_hello
 from raftsim.network.wire.message_codec import INFOS
+from raftsim.network.wire.refusal import OldPeer
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.history import History
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo
@@ -48,17 +49,11 @@ def test_rejection_reasons(theirs: Hello, reason: str) -> None:
         accept_hello(payload_of(theirs), MINE)
 
 
-@pytest.mark.parametrize("region", ["rome", ""])  # earlier releases do not send it
-def test_servers_in_different_regions_reject_each_other(region: str) -> None:
-    theirs = Hello("cluster-a", replace(THEIRS.info, name="n2.rome"), region)
+def test_servers_in_different_regions_reject_each_other() -> None:
+    theirs = Hello("cluster-a", replace(THEIRS.info, name="n2.rome"), "rome")
     with pytest.raises(ProtocolViolation, match=r"^n2 .*rome.*oslo"):
         accept_hello(payload_of(theirs), replace(MINE, region="oslo"))
     assert accept_hello(payload_of(theirs), replace(MINE, region="rome")) == theirs
-
-
-def test_server_on_an_earlier_release_in_the_same_region_is_accepted() -> None:
-    dotted = replace(THEIRS, info=replace(THEIRS.info, name="n2.eu.west"))
-    assert accept_hello(payload_of(dotted), replace(MINE, region="eu.west")) == dotted
 
 
 @pytest.mark.parametrize(
@@ -68,7 +63,6 @@ def test_server_on_an_earlier_release_in_the_same_region_is_accepted() -> None:
             ("raftsim", 13, 12, "whatever", "comes", "then"),
             "12 to 13.* 11",
         ),
-        (("raftsim", 5, "cluster-a", ()), "version 5.*6 to 11"),
         (("raft", 9, 6), "doesn't speak"),
         (("redis", 1, "cluster-a"), "doesn't speak"),
         (("raftsim",), "doesn't speak"),
@@ -82,6 +76,14 @@ def test_other_protocols_and_versions(plain: Any, reason: str) -> None:
         accept_hello(msgpack.packb(plain), MINE)
 
 
+@pytest.mark.parametrize(("build", "protocol"), [("", 6), ("0.4.0", 9), ("0.5.0", 10)])
+def test_release_before_0_6_0_is_rejected_with_the_upgrade_step(build, protocol):
+    old = replace(THEIRS, info=replace(THEIRS.info, build=build, peer_protocol=protocol))
+    assert read_hello(payload_of(old)) == old
+    with pytest.raises(OldPeer, match=r"Upgrade every server to 0\.6\.0 first, or stop all servers"):
+        accept_hello(payload_of(old), MINE)
+
+
 def test_adjacent_versions_accept_each_other() -> None:
     older = replace(THEIRS, info=replace(THEIRS.info, peer_protocol=OLDEST_PROTOCOL))
     assert accept_hello(payload_of(older), MINE) == older
@@ -90,7 +92,7 @@ def test_adjacent_versions_accept_each_other() -> None:
     info = (*INFOS.to_plain(THEIRS.info), "news")
     newer = ("raftsim", PEER_PROTOCOL + 1, PEER_PROTOCOL, tag, cluster, info, *rest, 0)
     assert accept_hello(msgpack.packb(newer), MINE) == THEIRS
-    with pytest.raises(ProtocolViolation, match=r"11 to 12.* 6"):
+    with pytest.raises(ProtocolViolation, match=r"11 to 12.* 10"):
         accept_hello(msgpack.packb(newer), older)
 
 
@@ -116,6 +118,6 @@ def test_arbitrary_field_never_admits_wrong_peer(value: Any) -> None:
 def test_wire_layout_is_stable() -> None:
     hello = replace(MINE, region="global", process="p", nonce=b"x", history=History("h", 3))
     info = (1, "n1", "n1.global", "127.0.0.1:4647", 2, "dc1", "", 11, "", False)
-    required = ("raftsim", 11, 6, 1, "cluster-a", info)
-    assert payload_of(hello) == msgpack.packb((*required, "global", "p", b"x", (1, "h", 3), False, 0, False, ""))
-    assert accept_hello(msgpack.packb(required), THEIRS) == MINE
+    required = ("raftsim", 11, 10, 1, "cluster-a", info)
+    assert payload_of(hello) == msgpack.packb((*required, "global", "p", b"x", (1, "h", 3), True, 0, False, ""))
+    assert accept_hello(msgpack.packb(required), THEIRS) == replace(MINE, reads_urgent=False)

@@ -16,7 +16,7 @@ from raftsim.raft.log import CONFIG as CONFIG_ENTRY
 from raftsim.raft.messages import Append, Install, Vote
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo, PeerMessage
+from raftsim.server.peer_messages import OLDEST_STORED_PROTOCOL, PEER_PROTOCOL, PeerInfo, PeerMessage
 from raftsim.server.requests import Command, Relay
 from tests.network.wire import strategies
 from tests.network.wire.corruption import with_each_field_replaced
@@ -45,7 +45,7 @@ COMMAND_REQUEST = (5, "n1", "n2", 1, (1, b"x"))
 READ_MEMBERSHIP = (5, "n1", "n2", 1, (3, True))
 REMOVE_PEER = (5, "n1", "n2", 1, (4, "n3", None))
 REMOVE_BY_ADDRESS = (5, "n1", "n2", 1, (5, (("remove", "", "127.0.0.1:4667"),), "dead"))
-JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667", "process", 8, True))
+JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667", "process", 8))
 RENEW_LOCK = (5, "n1", "n2", 1, (11, "default", "a", "lock"))
 # The values of the trailing fields that earlier releases omit, by tag.
 DEFAULTS = {1: (None,), 2: (None,), 3: (None, False), 4: (False, None), 7: (b"",), 8: (None, None), 11: (None, ())}
@@ -192,7 +192,7 @@ def test_unknown_trailing_fields_are_ignored(plain: tuple[Any, ...]) -> None:
 def test_fields_omitted_by_older_servers_get_defaults() -> None:
     plain = INFOS.to_plain(PeerInfo("n1", "n1.global", "127.0.0.1:4647", 2))
     assert INFOS.from_plain(plain).peer_protocol == PEER_PROTOCOL
-    assert INFOS.from_plain(plain[:-3]).peer_protocol == OLDEST_PROTOCOL
+    assert INFOS.from_plain(plain[:-3]).peer_protocol == OLDEST_STORED_PROTOCOL
     with pytest.raises(ProtocolViolation):
         INFOS.from_plain(plain[:-4])
     for layout in (VOTE, VOTE_REPLY, APPEND, REPLY, INSTALL, INSTALL_REPLY, PING):

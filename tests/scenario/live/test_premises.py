@@ -71,7 +71,7 @@ def test_setting_is_only_dropped_if_it_is_optional(programs, head, key):
 @pytest.mark.parametrize(
     ("head", "key"),
     [
-        ("cluster: {peer_protocol: 7}", "peer_protocol"),
+        ("cluster: {peer_protocol: 10}", "peer_protocol"),
         ("network: {bandwidth: 8mbit, queue_bytes: 4096}", "queue_bytes"),
     ],
 )
