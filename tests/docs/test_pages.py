@@ -22,7 +22,6 @@ NOTHING_TO_RUN = {
     "reference/http-api.md",
     "reference/interfaces.md",
     "reference/limits.md",
-    "reference/mixed-releases.md",
     "reference/operations.md",
     "reference/python-api.md",
     "reference/raft-checks.md",
