@@ -128,7 +128,7 @@ def test_steps_show_where_run_failed() -> None:
 def test_live_run_has_client_results() -> None:
     """Live runs have no trace."""
     titles = re.findall(r"<h2[^>]*>([^<]+)</h2>", page([replace(broken(), trace=None)]))
-    assert titles == ["Scenario", "What clients saw", "Events", "Statistics"]
+    assert titles == ["Checks", "Scenario", "What clients saw", "Events", "Statistics"]
 
 
 def test_report_size_is_bounded() -> None:

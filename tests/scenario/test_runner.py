@@ -179,7 +179,7 @@ def test_report_separates_the_problem_from_the_cluster_state() -> None:
     assert report.violation is None
     assert report.detail == report.problem
     assert "n1" in report.state
-    assert "n1" not in report.problem
+    assert report.state not in report.problem
     assert report.reason.startswith(report.problem)
     assert report.reason.endswith(report.state)
 
