@@ -6,9 +6,10 @@ from typing import TYPE_CHECKING
 
 from raftsim.base.tiers import AGENT
 from raftsim.scenario.language import INLINE_PREFIX
-from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.old_protocols import protocol_problem
 from raftsim.scenario.simulated.sim_target import SimTarget
+from raftsim.scenario.steps.exec_command import NEEDS_LIVE, Exec
 from raftsim.scenario.steps.fault_actions import Hold
 from raftsim.scenario.steps.scenario_parts import all_steps
 from raftsim.sim.server_config import Observer
@@ -43,13 +44,16 @@ def tier_problem(scenario: Scenario) -> str:
     """Return why the scenario can't run in its tier, or "" if it can."""
     if problem := protocol_problem(scenario):
         return problem
-    if scenario.tier != AGENT:
-        return ""
-    if sys.platform == "emscripten":
+    if scenario.tier == AGENT and sys.platform == "emscripten":
         return "agents can't run in a browser. Remove 'tier: agent'"
     for step in all_steps(scenario.steps):
-        if isinstance(step.action, Hold):
-            has_lines = scenario.program is None and not scenario.file.startswith(INLINE_PREFIX)
-            location = f" on line {step.line}" if has_lines else ""
-            return f"the 'hold' step{location} controls single messages, which only the protocol tier can do"
+        if isinstance(step.action, Exec):
+            return f"{_located(step, scenario)} {NEEDS_LIVE}"
+        if isinstance(step.action, Hold) and scenario.tier == AGENT:
+            return f"{_located(step, scenario)} controls single messages, which only the protocol tier can do"
     return ""
+
+
+def _located(step: Step, scenario: Scenario) -> str:
+    has_lines = scenario.program is None and not scenario.file.startswith(INLINE_PREFIX)
+    return f"the {step.verb!r} step" + (f" on line {step.line}" if has_lines else "")
