@@ -19,9 +19,10 @@ steps:
   # Make the leader's disk by far the slowest, so that the followers store each entry before it does.
   - disk: {node: leader, slow: 20}
     as: dark
-  # `cut_power` sets the number of bytes and operations until the power fails.
+  # `cut_power` sets the number of bytes and operations until the power fails. Many clients make the writes long enough
+  # to tear.
   - disk: {node: dark, cut_power: 1500}
-  - put: {count: 60, clients: 3}
+  - put: {count: 60, clients: 20}
     wait: false
   - until: {leader: one, not: [dark]}
     as: second
@@ -29,7 +30,7 @@ steps:
   - restart: dark
   - until: {converged: true}
 
-  - put: {count: 60, clients: 3}
+  - put: {count: 60, clients: 20}
     wait: false
   - run: 5ms
   - crash: all
