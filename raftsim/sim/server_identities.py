@@ -21,6 +21,14 @@ class Identity:
     address: str = ""
 
 
+def first_incarnation(id: str) -> int:
+    """Return the incarnation of an initial server's first disk.
+
+    It doesn't depend on the seed, so that `raftsim diff` shows where the behavior of two runs first differs.
+    """
+    return Random(f"first disk/{id}").randrange(1, INCARNATIONS)
+
+
 class Members:
     """The identities of all servers, including those added later.
 
@@ -36,7 +44,6 @@ class Members:
     ) -> None:
         self.infos: dict[str, PeerInfo] = {}
         self.names: dict[str, str] = {}
-        self._seed = seed
         self._rng = Random(f"{seed}/ids")
         self._incarnations = Random(f"{seed}/incarnations")
         self._raft_protocol = raft_protocol
@@ -84,10 +91,6 @@ class Members:
         """Set the peer protocol version that a server advertises from now on."""
         info = self.infos[name] = replace(self.infos[name], peer_protocol=_supported(peer_protocol))
         return info
-
-    def first_incarnation(self, id: str) -> int:
-        """Return the incarnation of an initial server's first disk."""
-        return Random(f"{self._seed}/first disk/{id}").randrange(1, INCARNATIONS)
 
     def new_incarnation(self) -> int:
         """Generate the incarnation number for a new, empty disk."""

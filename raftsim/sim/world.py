@@ -42,7 +42,7 @@ from raftsim.sim.joining import Contacts
 from raftsim.sim.reference_machine import EQUAL_ANSWERS, Reference
 from raftsim.sim.sample_requests import Samples
 from raftsim.sim.server_config import Observer, RaftFactory, ServerConfig
-from raftsim.sim.server_identities import Identity, Members
+from raftsim.sim.server_identities import Identity, Members, first_incarnation
 from raftsim.sim.simulation import PendingOutcome, Simulation
 from raftsim.sim.versions import INVARIANTS_ACROSS_VERSIONS
 from raftsim.trace.events import FAULT, OUTCOME, REQUEST, SERVER_EVENTS
@@ -124,7 +124,7 @@ class World(Simulation[Host]):
         self.initial_names = self.names
         self._has_founders = not founded
         self._genesis = initial(
-            Server(info.id, info.address, self._members.first_incarnation(info.id) if founded else 0)
+            Server(info.id, info.address, first_incarnation(info.id) if founded else 0)
             for info in map(self._members.add, self.names)
         )
         self.cluster_id = new_cluster_id(self._genesis.servers, str(Random(f"{seed}/cluster ID").getrandbits(64)))
