@@ -22,9 +22,12 @@ The initial servers exchange their incarnations in discovery, and the initial co
 replaced during the bootstrap is therefore handled like any other. A server only starts the first election once all of
 the other initial servers have connected to it, which shows that none has chosen another cluster (server/discovery.py).
 
-The rest of this module handles an initial configuration without incarnations, such as from a bootstrap with a release
-before 0.5.0. It assigns the votes to *founders*, whose incarnation is 0. An initial server that starts with an empty
-disk may be new, or it may have lost its disk. It moves through these states:
+The rest of this module handles a stored initial configuration without incarnations. Releases before 0.5.0 wrote one for
+every cluster, and releases before 0.7.0 for a sole server. If such a bootstrap was interrupted, only this handshake can
+finish it. A 0.6.0 member of such a cluster also starts the handshake if it restarts after a wipe.
+
+That configuration assigns the votes to *founders*, whose incarnation is 0. An initial server that isn't a founder yet
+may be new, or it may have lost its disk. It moves through these states:
 
 ASKING: The server sends its incarnation to all the other initial servers. It has no vote.
     It moves to FOUNDER once all of them have confirmed that they know this incarnation.

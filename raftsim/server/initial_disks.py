@@ -1,6 +1,6 @@
 """Keeps an initial server's vote with one disk if a disk is replaced during the bootstrap (raft/disk_incarnation.py).
 
-An initial configuration that lists the disks needs nothing else. One that involves a release before 0.5.0 gives the
+An initial configuration that lists the disks needs nothing else. One that a release before 0.5.0 stored gives the
 votes to founders instead. Until the first election, a new disk can then become a founder even though the old disk
 already is one. If the old disk returned later, it would vote without the entries that the new disk has acknowledged.
 

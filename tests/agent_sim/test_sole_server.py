@@ -33,6 +33,14 @@ def test_wiped_first_server_returns_to_its_cluster(raft_protocol, loses_power, d
         assert get(world, "n1") == "before"
 
 
+@pytest.mark.parametrize("wait", ["0s", "3.5s"])
+def test_sole_server_lists_its_disk(wait):
+    with AgentWorld(1, config={**ALONE, "raftsim.bootstrap_wait": wait}) as world:
+        put(world, "first")
+        raft = world.servers["n1"].agent.node.parts.raft
+        assert raft.config.incarnation(raft.id) == raft.bootstrap.incarnation != 0
+
+
 def wipe_until_removed(world):
     grow_from_one(world)
     world.power_off("n1")
