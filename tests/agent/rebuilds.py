@@ -16,6 +16,7 @@ from tests.polling import wait_until
 INITIAL = (1, 2, 3)
 # The ways to configure the initial servers. With "seed address" they must discover each other.
 WAYS = ("seed address", "complete retry_join", "raftsim.servers")
+FIRST_ALONE = "first alone"  # n1 bootstraps alone, and the others join it. After that, n1 has their settings.
 
 
 class Site:
@@ -28,13 +29,13 @@ class Site:
         self._way = way
         self._stack = stack
 
-    def start(self, *numbers: int, source: Path | None = None) -> None:
+    def start(self, *numbers: int, source: Path | None = None, **settings: Any) -> None:
         """Start these agents. `source` is a directory that contains the package of an earlier release."""
         options: dict[str, Any] = {}
         if source is not None:
             options = {"env": os.environ | {"PYTHONPATH": str(source)}, "cwd": self._directory}
         for number in numbers:
-            arguments = self.machines.agent(number, **self._settings(number))
+            arguments = self.machines.agent(number, **self._settings(number) | settings)
             self.agents[number] = self._stack.enter_context(running(*arguments, **options))
 
     def kill(self, *numbers: int) -> None:
@@ -82,7 +83,9 @@ class Site:
     def _settings(self, number: int) -> dict[str, Any]:
         addresses = self.machines.rpc[:3]
         server: dict[str, Any] = {"enabled": True, "raft_protocol": 2, "bootstrap_expect": 3}
-        if number not in INITIAL:
+        if self._way == FIRST_ALONE and number == 1 and not self.data_dir(2).exists():
+            return {"server": server | {"bootstrap_expect": 1}}
+        if number not in INITIAL or self._way == FIRST_ALONE:
             return {"server": server | {"bootstrap_expect": 0, "server_join": _joining(addresses)}}
         if self._way == "raftsim.servers":
             return {"server": server, "raftsim": {"servers": [{"address": address} for address in addresses]}}

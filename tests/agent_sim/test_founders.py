@@ -20,11 +20,29 @@ def is_founder(host):
     return host.agent is not None and not host.agent.is_waiting and host.agent.node.parts.raft.hard.founder
 
 
+def has_stored_founder_flag(host):
+    return is_founder(host) and host.agent.node.parts.raft.durable.hard.founder
+
+
 def run_until_founded(world):
     world.run(0.3)
     for host in world.servers.values():
         hard = host.agent.node.parts.raft.hard
         assert (hard.founder, hard.term) == (True, 0)
+
+
+def test_bootstrap_that_stopped_with_one_founder_finishes():
+    """The founder must keep its log, so the others can only get their votes from the confirmation handshake."""
+    with AgentWorld(config=CONFIG) as world:
+        hosts = world.servers.values()
+        assert world.run_until(lambda: any(map(has_stored_founder_flag, hosts)), 5)
+        assert not all(map(is_founder, hosts))
+        for name in world.names:
+            world.power_off(name)
+        for name in world.names:
+            world.restart(name)
+        put(world, "first")
+        assert all(map(is_founder, hosts))
 
 
 @pytest.mark.parametrize("witness_joined_later", [False, True])

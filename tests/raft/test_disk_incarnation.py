@@ -20,6 +20,7 @@ from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.faults.message_match import Match
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import LAGGING, NOT_A_VOTER, OK, REFUSED, TIMED_OUT, UNKNOWN, TransferLeadership
 from raftsim.sim.world import World
@@ -164,8 +165,30 @@ def test_a_non_voter_that_lost_its_disk_catches_up_without_new_writes() -> None:
     assert change(world, **{name: VOTER}).kind == OK
 
 
-def test_a_wiped_server_does_not_vote_while_the_others_have_no_quorum() -> None:
-    world = World(3, seed=9)
+@pytest.mark.parametrize(("nodes", "founded"), [(3, True), (3, False), (1, True), (1, False)])
+def test_wiped_initial_server_has_no_vote_until_it_has_caught_up(nodes: int, founded: bool) -> None:
+    world = World(nodes, seed=9, founded=founded)
+    elected(world)
+    for name in ("n2", "n3")[nodes - 1 :]:
+        world.add(name)
+        assert change(world, **{name: LEARNER}).kind == OK
+        world.run(1)
+        assert change(world, **{name: VOTER}).kind == OK
+    world.wipe("n1")
+    entries = world.hold(Match({"append"}, dst={world.ids["n1"]}))  # Heartbeats still arrive.
+    world.restart("n1")
+    world.run(10)
+    new_disk = raft(world, "n1").bootstrap.incarnation
+    assert raft(world, "n1").leader is not None
+    assert leading(world).config.returning == (world.ids["n1"],)
+    entries.drop()
+    assert world.run_until(lambda: has_regained_vote(world, "n1"), 10)
+    assert leading(world).config.incarnation(world.ids["n1"]) == new_disk != 0
+
+
+@pytest.mark.parametrize("founded", [True, False])
+def test_a_wiped_server_does_not_vote_while_the_others_have_no_quorum(founded: bool) -> None:
+    world = World(3, seed=9, founded=founded)
     leader = elected(world)
     wiped, other = (name for name in world.names if name != leader)
     assert world.request(leader, put("key", "1")).kind == OK
