@@ -39,7 +39,7 @@ class Setup:
 
     servers: int = 3
     raft_protocol: int = 2
-    founded: bool = True  # whether the initial servers have already confirmed each other
+    founded: bool = True  # False covers stored configurations that don't list their disks
     slot_s: float = SLOT_S
     keep_copies: bool = True  # whether lost disks always leave a quorum
     min_up_s: float = 0.0
