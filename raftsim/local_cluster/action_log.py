@@ -1,6 +1,7 @@
 """The log of actions on a cluster's nodes, such as start, stop, and kill. Each action is one line of JSON."""
 
 import json
+import time
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
@@ -33,7 +34,7 @@ class Action:
     time: float  # Unix timestamp
     what: str
     node: str
-    step: Mapping[str, Any] | None = None  # for STEP, the scenario step
+    step: Mapping[str, Any] | None = None  # the scenario step, for STEP and for an ISOLATE that survives restarts
 
 
 def note(directory: Path, action: Action) -> None:
@@ -45,6 +46,22 @@ def note(directory: Path, action: Action) -> None:
         if not path.exists() or path.stat().st_size < MAX_BYTES:
             with path.open("a", encoding="utf-8") as file:
                 file.write(json.dumps(entry) + "\n")
+
+
+def note_isolation(directory: Path, node: str) -> None:
+    """Log an isolation. Before 0.7.0, the entry had no step, and a restart ended the isolation."""
+    note(directory, Action(time.time(), ISOLATE, node, {ISOLATE: node}))
+
+
+def isolated(directory: Path) -> set[str]:
+    """Return the nodes that were isolated since the links were last healed."""
+    nodes: set[str] = set()
+    for action in read(directory):
+        if action.what in (HEAL, CLEAR):
+            nodes.clear()
+        elif action.what == ISOLATE and action.step:
+            nodes.add(action.node)
+    return nodes
 
 
 def read(directory: Path) -> list[Action]:

@@ -16,6 +16,7 @@ All state lives in these files, so any process can open the directory and act on
 """
 
 import os
+import random
 import re
 import secrets
 import shutil
@@ -45,7 +46,14 @@ from raftsim.local_cluster.live_view import live_view_path
 from raftsim.local_cluster.local_node import ClusterNode, faults_file_of, read_process
 from raftsim.local_cluster.log_corruption import corrupt_offsets
 from raftsim.local_cluster.membership import selectable, with_membership
-from raftsim.local_cluster.node_faults import NO_LINK_FAULTS, forget_process_faults, send_faults, store_faults
+from raftsim.local_cluster.node_faults import (
+    NO_LINK_FAULTS,
+    cut_off,
+    cut_peers,
+    forget_process_faults,
+    send_faults,
+    store_faults,
+)
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
 from raftsim.local_cluster.state_dir import state_dir_hint, unwritable
 from raftsim.machine.acl_records import digest
@@ -63,6 +71,7 @@ _NOT_UTF_8 = re.compile(r"[\udc80-\udcff]")  # surrogates that represent non-UTF
 LEADER = "leader"
 FOLLOWER = "follower"
 SELECTORS = (LEADER, FOLLOWER)  # the same selectors as in scenarios
+_NUMBERED_FOLLOWER = re.compile(r"follower:([1-9][0-9]?)")
 
 MakeNode = Callable[[NodePlan, Path], ClusterNode]
 AdapterLookup = Callable[[str], type["ProductNode"]]  # maps a program to the node class that runs it
@@ -243,6 +252,8 @@ class LocalCluster:
         """
         added = self.register(name, prepare)
         with self.locked():
+            if isolated := [self.nodes[name] for name in self.isolated()]:
+                self._disconnect(self.nodes[added.name], isolated)
             self._start([self.nodes[added.name]])
         self._log_action(action_log.START, added.name)
         return added
@@ -322,13 +333,23 @@ class LocalCluster:
         return node.plan.name
 
     def isolate(self, selector: str) -> str:
-        """Isolate a node from all other nodes until `heal` is called or it restarts. Clients can still reach it."""
+        """Isolate a node from all other nodes, even later ones, until `heal` is called. Clients can still reach it."""
         node = self.select(selector)
-        others = [other.plan.id for other in self.nodes.values() if other is not node]
-        if node.state() == DEAD:
-            raise ClusterError(f"{node.plan.name} is not running")
-        send_faults(node, {"blocked": others}, self.credentials)
-        return self._log_node_action(action_log.ISOLATE, node)
+        with self.locked():
+            self._disconnect(node, [other for other in self.nodes.values() if other is not node])
+        action_log.note_isolation(self.directory, node.plan.name)
+        return node.plan.name
+
+    def isolated(self) -> list[str]:
+        """Return the nodes that `isolate` cut off since the links were last healed."""
+        logged = action_log.isolated(self.directory)  # A reboot clears the faults without an entry in the log.
+        return [name for name, node in self.nodes.items() if name in logged and cut_peers(node, self.credentials)]
+
+    def _disconnect(self, node: ClusterNode, peers: Sequence[ClusterNode]) -> None:
+        """Cut the links at both ends, because a paused node only learns of a change after it resumes."""
+        cut_off(node, peers, self.credentials)
+        for peer in peers:
+            cut_off(peer, [node], self.credentials)
 
     def heal(self) -> list[str]:
         """Clear all link faults, even on nodes that are paused or down, and return the running nodes' names."""
@@ -341,19 +362,24 @@ class LocalCluster:
         return running
 
     def select(self, selector: str) -> ClusterNode:
-        """Look up a node by name, or a member by role. `follower` selects the first running follower."""
-        if selector not in SELECTORS:
+        """Look up a node by name, or a member by role. `follower` is a random one, and `follower:1` is the first."""
+        numbered = _NUMBERED_FOLLOWER.fullmatch(selector)
+        if selector not in SELECTORS and not numbered:
             if selector not in self.nodes:
                 raise ClusterError(f"unknown server {selector!r} (choose from {', '.join([*self.nodes, *SELECTORS])})")
             return self.nodes[selector]
         statuses = self.status()
         members = selectable(statuses)
-        followers = (status for status in members if status.role == FOLLOWER)
-        chosen = leader_of(members) if selector == LEADER else next(followers, None)
-        if chosen is None:
+        if selector == LEADER:
+            matches = [leader] if (leader := leader_of(members)) else []
+        else:
+            matches = [status for status in members if status.role == FOLLOWER]
+        if numbered:
+            matches = matches[int(numbered[1]) - 1 :][:1]
+        if not matches:
             error_type = NoCluster if all(status.process == DEAD for status in statuses) else ClusterError
             raise error_type(f"the cluster currently has no {selector}")
-        return self.nodes[chosen.name]
+        return self.nodes[random.choice(matches).name]
 
     def status(self) -> list[NodeStatus]:
         """Return the status of every node, in plan order."""
@@ -368,9 +394,9 @@ class LocalCluster:
         leader = leader_of(members)
 
         def suitability(status: NodeStatus) -> tuple[bool, ...]:
-            raft = status.raft
+            raft, node = status.raft, self.nodes[status.name]
             # An isolated server still reports a leader until its election timeout expires.
-            reaches_majority = bool(raft) and 2 * len(self.nodes[status.name].blocked(self.credentials)) < len(statuses)
+            reaches_majority = bool(raft) and 2 * len(cut_peers(node, self.credentials)) < len(statuses)
             has_current_leader = bool(raft and raft["leader"] and leader and status.term == leader.term)
             return status.process == RUNNING, status in members, reaches_majority, has_current_leader
 

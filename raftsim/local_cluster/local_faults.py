@@ -1,13 +1,11 @@
 """A local cluster's fault table, with the process primitives of the faults in raftsim/faults."""
 
 import time
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable
 from typing import Any
 
-from raftsim.agent.process import DEAD, PAUSED, RUNNING
-from raftsim.faults.fault import AnyFault, EffectCount, Needs, ServerFault
-from raftsim.faults.kinds.links import Isolate
+from raftsim.agent.process import DEAD, PAUSED
+from raftsim.faults.fault import AnyFault, EffectCount
 from raftsim.faults.kinds.processes import WipeableProcesses
 from raftsim.faults.table import FaultTable
 from raftsim.local_cluster.cluster import LocalCluster
@@ -32,11 +30,6 @@ class LocalFaults(WipeableProcesses):
             raise FaultRejected(problem)
         self.table.inject_untracked(fault)  # Any process can restart or resume the server.
         return name
-
-    def heal_running(self) -> list[str]:
-        """Clear the running servers' link faults, whichever process injected them, and return the servers' names."""
-        self.table.repair(IsolateProcess)
-        return [name for name, node in self.cluster.nodes.items() if node.state() == RUNNING]
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -72,23 +65,3 @@ class LocalFaults(WipeableProcesses):
         had_log = self.cluster.nodes[name].has_data()
         self.cluster.wipe(name)
         return lambda: had_log
-
-
-@dataclass(frozen=True)
-class IsolateProcess(ServerFault[LocalFaults]):
-    """Make a server's process block all of its peers. Unlike `Isolate`, this ends when the server restarts."""
-
-    name = Isolate.name
-    needs = Needs.ANY_SERVER
-    interrupts_service = True
-
-    def unmet_precondition(self, world: LocalFaults, /) -> str:
-        return "" if world.is_up(self.server) else f"{self.server} is not running"
-
-    def inject(self, world: LocalFaults, _earlier: Sequence[AnyFault], /) -> None:
-        world.cluster.isolate(self.server)
-
-    @classmethod
-    def clear(cls, world: LocalFaults, _location: str, _remaining: Sequence[AnyFault], /) -> None:
-        """Heal every link. The servers hold this fault's state, so the table has no rows to preserve."""
-        world.cluster.heal()

@@ -5,7 +5,7 @@ reads faults.json when it starts. A paused server's changes wait in DIRECTORY/pe
 """
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
@@ -72,6 +72,24 @@ def send_faults(node: ClusterNode, sections: Sections, credentials: Credentials)
         if not node.wait(EXIT_TIMEOUT_S):
             raise
         return None
+
+
+def cut_peers(node: ClusterNode, credentials: Credentials) -> set[str]:
+    """Return the IDs of the peers whose links to or from the server are cut."""
+    faults = read_faults(node, credentials)
+    ends = {end for link in faults.get("links", {}).get("cuts", ()) for end in link}
+    return ends.union(faults.get("blocked", ())) - {node.plan.id}
+
+
+def cut_off(node: ClusterNode, peers: Iterable[ClusterNode], credentials: Credentials) -> None:
+    """Cut the server's links to and from these peers, in addition to its other faults. The cuts survive restarts."""
+    links = read_faults(node, credentials).get("links", {})
+    cuts = {(src, dst) for src, dst in links.get("cuts", ())}
+    for peer in peers:
+        cuts |= {(node.plan.id, peer.plan.id), (peer.plan.id, node.plan.id)}
+    sections = {"links": {**links, "cuts": sorted(cuts)}}
+    store_faults(node, sections)
+    send_faults(node, sections, credentials)
 
 
 def forget_process_faults(node: ClusterNode) -> None:

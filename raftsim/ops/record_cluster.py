@@ -51,6 +51,7 @@ class ScenarioFromLog(RecordedSteps):
         self._up: set[str] = set()
         self._paused: set[str] = set()
         self._isolated: set[str] = set()
+        self._isolated_until_restart: set[str] = set()  # as `cluster node isolate` did before 0.7.0
         self._may_not_vote: set[str] = set()  # the servers that lost their disk or their address
         self._link_steps: list[Step] = []  # the link faults in effect, except for isolations
         self._clogs: list[tuple[float, Step]] = []  # when each clog since the last heal started, and its step's value
@@ -119,7 +120,7 @@ class ScenarioFromLog(RecordedSteps):
             if was_up:
                 yield {"stop": name}
             yield {"restart": name}
-            if name in self._isolated:  # a restart clears the isolation, but no other link fault
+            if name in self._isolated_until_restart:
                 yield from self._heal()
                 yield from self._link_steps
         elif event.what in (action_log.HEAL, action_log.CLEAR):
@@ -130,11 +131,14 @@ class ScenarioFromLog(RecordedSteps):
             if event.what == action_log.CLEAR:
                 yield from self._repairs
                 self._repairs.clear()
+        elif event.what == action_log.ISOLATE:
+            self._isolated.add(name)
+            if not event.step:
+                self._isolated_until_restart.add(name)
+            yield {Isolate.name: name}
         elif event.step:
             yield from self._fault(event.step, name, event.time)
         elif event.what in _VERBS:
-            if event.what == Isolate.name:
-                self._isolated.add(name)
             yield {_VERBS[event.what]: name}
 
     def _return_votes(self, time: float) -> None:
@@ -181,6 +185,7 @@ class ScenarioFromLog(RecordedSteps):
 
     def _heal(self) -> Iterator[Step]:
         self._isolated.clear()
+        self._isolated_until_restart.clear()
         yield {"heal": "all"}
 
     def _request(self, request: history.LoggedRequest | None) -> Iterator[Step]:

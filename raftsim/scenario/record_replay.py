@@ -6,6 +6,7 @@ from typing import Final
 from raftsim import __version__
 from raftsim.agent.import_state_machine import NamedMachine, absolute
 from raftsim.scenario.language.load import PROGRAM, parse, resolve_vary
+from raftsim.scenario.language.saved_format import as_run_by
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import ScenarioRunner, run_simulated
 from raftsim.scenario.steps.run_context import OnOutput, OnState
@@ -58,7 +59,7 @@ def replay(
             raise BadTrace(
                 f"{path}:1: error: can't replay a trace recorded from a program. Run {header.file} again instead"
             )
-        scenario = parse(header.scenario, header.file)
+        scenario = parse(as_run_by(header.version, header.scenario), header.file)
         if scenario.previous_machine is not None:  # `machine` only allows one of the two classes to run.
             raise BadTrace(
                 f"{path}:1: error: can't replay a trace that has previous_machine. Run its scenario again instead"

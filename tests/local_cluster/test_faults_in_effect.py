@@ -41,6 +41,37 @@ def test_commands_add_up_and_heal_only_clears_links(cluster):
     assert faults_file_of(cluster.nodes["n1"])["settings"] == {"pings": True}
 
 
+def test_isolation_is_stored_with_the_other_link_faults(cluster):
+    expected = ["n1 is isolated", "link n3 -> n4: delay 2s"]
+    assert listed_after(cluster, "link n3 n4 -delay=2s", "node isolate n1") == expected
+    forget_process_faults(cluster.nodes["n1"])
+    assert listed_after(cluster) == expected
+    assert listed_after(cluster, "heal") == cluster.isolated() == []
+
+
+def test_durations_can_be_seconds_or_election_timeouts(cluster):
+    timeout_s = cluster.plan.spec.election_timeout_min_s
+    expected = ["link n1 -> n2: delay 2s", f"slow n3: apply {8 * timeout_s:g}s"]
+    assert listed_after(cluster, "link n1 n2 -delay=2", "node slow n3 -apply=8x") == expected
+
+
+@pytest.mark.parametrize(
+    ("earlier", "command", "reason"),
+    [
+        ([], "node kill n1", "n1 is not running"),
+        ([], "node stop n1", "n1 is not running"),
+        ([], "partition all", "every server can still reach all the others"),
+        (["partition n1"], "partition n2,n3,n4,n5", "these links are already cut"),
+        (["node isolate n1"], "node isolate n1", "n1 is already isolated"),
+    ],
+)
+def test_command_without_an_effect_says_so(cluster, earlier, command, reason):
+    before = listed_after(cluster, *earlier)
+    ended = run("cluster", *command.split())
+    assert (ended.code, ended.out) == (0, f"No effect: {reason}\n")
+    assert listed_after(cluster) == before
+
+
 def test_piped_status_keeps_one_line_per_server(cluster):
     before = run("cluster", "status").out.splitlines()
     listed_after(cluster, "node clock n2 -rate=0.5")
@@ -68,7 +99,6 @@ def test_reboot_ends_faults_because_their_times_restart(cluster):
         ("link n9 -cut", "unknown server 'n9'"),
         ("link -loss=7", "-loss"),
         ("link -queue-bytes=5", "requires -bandwidth"),
-        ("partition all", "wouldn't cut"),
         ("node disk n1", "at least one"),
         ("node disk n1 -rot=5", "offset 5"),
         ("node slow n1 -apply=1m", "at most 10s"),

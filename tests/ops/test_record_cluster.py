@@ -33,6 +33,15 @@ def recorded_steps(*events: HistoryEvent) -> list[str]:
     return steps[: steps.index("put 5") - 2]
 
 
+@pytest.mark.parametrize(("step", "heals"), [({"isolate": "n2"}, False), (None, True)], ids=["current", "before 0.7.0"])
+def test_restart_only_ends_an_isolation_from_an_old_log(step, heals) -> None:
+    steps = recorded_steps(
+        HistoryEvent(5.0, action_log.ISOLATE, "n2", step=step), HistoryEvent(6.0, action_log.RESTART, "n2")
+    )
+    assert {"isolate n2", "restart n2"} <= set(steps)
+    assert ("heal all" in steps) == heals
+
+
 def test_recorded_steps_keep_names_and_leaders() -> None:
     assert recorded_steps(
         HistoryEvent(5.0, Crash.name, "n1"),

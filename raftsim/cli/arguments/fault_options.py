@@ -12,7 +12,6 @@ from raftsim.faults.parameters import Choice, Duration, Integer, Number, Paramet
 from raftsim.local_cluster.cluster import FOLLOWER, LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.membership import selectable
-from raftsim.scenario.language.durations import ELECTION_TIMEOUTS
 from raftsim.scenario.language.fault_parameters import FOREVER
 from raftsim.scenario.language.problems import FieldError
 from raftsim.scenario.language.yaml_fields import Field, Notes
@@ -55,11 +54,10 @@ def given_options(options: Mapping[str, str | bool | None]) -> dict[str, str]:
     return given
 
 
-def parse_value[T](key: str, text: str, read: Callable[[Field], T]) -> T:
+def parse_value[T](cluster: LocalCluster, key: str, text: str, read: Callable[[Field], T]) -> T:
     """Parse an option's value with one of the scenario language's parsers. Raises Failure."""
-    if ELECTION_TIMEOUTS.fullmatch(text):  # Only a scenario knows its election timeout.
-        raise Failure(f"invalid value {quoted(text)} for {flag(key)}: 'x' isn't a unit on the command line")
     problems = Notes()
+    problems.election_s = cluster.plan.spec.election_timeout_min_s
     try:
         value = read(Field(compose(text) or compose('""'), problems))
     except FieldError as error:

@@ -4,8 +4,7 @@ from collections.abc import Callable
 
 import click
 
-from raftsim.agent.process import DEAD
-from raftsim.base.errors import Failure
+from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.base.phrases import listed
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, command, option
 from raftsim.cli.commands.cluster_shared import (
@@ -13,6 +12,7 @@ from raftsim.cli.commands.cluster_shared import (
     name_option,
     node_argument,
     open_cluster,
+    show_no_effect,
     warn_of_optional_key,
 )
 from raftsim.cli.printing.cluster_notices import advise
@@ -26,7 +26,8 @@ from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.local_cluster.catching_up import await_caught_up
 from raftsim.local_cluster.clear_faults import clear_faults
-from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.local_faults import LocalFaults
 from raftsim.local_cluster.select_cluster import Purpose
 from raftsim.local_cluster.shell_address import clusters_at_address
 
@@ -47,7 +48,7 @@ def _derived_commands() -> dict[str, Lazy]:
     "node", cls=GoGroup, aliases={"crash": "kill", "freeze": "pause", "reboot": "restart"}, lazy=_derived_commands()
 )
 def node_group() -> None:
-    """Break or repair a single server. NODE is a server name, 'leader', or 'follower'."""
+    """Break or repair a single server. NODE is a server name, 'leader', 'follower' (a random one), or 'follower:N'."""
 
 
 def _node_command(verb: str, example: str, node: str) -> Callable[[Callable[..., None]], click.Command]:
@@ -59,13 +60,21 @@ def _node_command(verb: str, example: str, node: str) -> Callable[[Callable[...,
 @_node_command("kill", "Kill the leader", "leader")
 def kill(*, name: str | None, node: str) -> None:
     """Kill a server's process (SIGKILL)."""
-    print(f"Killed {LocalFaults(open_cluster(name)).inject(Crash, node)}")
+    _take_down(open_cluster(name), node, Crash, "Killed")
 
 
 @_node_command("stop", "Shut down a follower", "follower")
 def stop_node(*, name: str | None, node: str) -> None:
     """Shut down a server gracefully (SIGTERM)."""
-    print(f"Stopped {LocalFaults(open_cluster(name)).inject(Stop, node)}")
+    _take_down(open_cluster(name), node, Stop, "Stopped")
+
+
+def _take_down(local: LocalCluster, node: str, kind: type[Crash | Stop], done: str) -> None:
+    server = local.select(node)
+    if server.state() == DEAD:
+        show_no_effect(f"{server.plan.name} is not running")
+    else:
+        print(f"{done} {LocalFaults(local).inject(kind, server.plan.name)}")
 
 
 @_node_command("start", "Start a server that you stopped", "n2")
@@ -74,8 +83,9 @@ def start_node(*, name: str | None, node: str) -> None:
     local = open_cluster(name)
     server = local.select(node)
     if server.state() != DEAD:
-        raise Failure(f"{server.plan.name} is already running")
-    print(f"Started {local.restart(server.plan.name)}")
+        show_no_effect(f"{server.plan.name} is already running")
+    else:
+        print(f"Started {local.restart(server.plan.name)}")
 
 
 @_node_command("restart", "Bring a server back up", "n2")
@@ -140,22 +150,39 @@ def pause(*, name: str | None, node: str) -> None:
 
     The server's connections stay open, but it stops responding.
     """
-    print(f"Paused {LocalFaults(open_cluster(name)).inject(Pause, node)}")
+    local = open_cluster(name)
+    server = local.select(node)
+    if server.state() == PAUSED:
+        show_no_effect(f"{server.plan.name} is already paused")
+    else:
+        print(f"Paused {LocalFaults(local).inject(Pause, server.plan.name)}")
 
 
 @_node_command("resume", "Resume a server", "n1")
 def resume(*, name: str | None, node: str) -> None:
     """Resume a paused server."""
-    print(f"Resumed {open_cluster(name).resume(node)}")
+    local = open_cluster(name)
+    server = local.select(node)
+    if server.state() == RUNNING:
+        show_no_effect(f"{server.plan.name} is not paused")
+    else:
+        print(f"Resumed {local.resume(server.plan.name)}")
 
 
 @_node_command("isolate", "Isolate the leader", "leader")
 def isolate(*, name: str | None, node: str) -> None:
     """Isolate a server from all of its peers.
 
-    Clients can still reach the server. It stays isolated until you restart it or run 'raftsim cluster heal'.
+    Clients can still reach the server. It stays isolated across restarts, until you run 'raftsim cluster heal'.
     """
-    print(f"Isolated {LocalFaults(open_cluster(name)).inject(IsolateProcess, node)}")
+    local = open_cluster(name)
+    server = local.select(node).plan.name
+    if len(local.nodes) == 1:
+        show_no_effect(f"{server} has no peers")
+    elif server in local.isolated():
+        show_no_effect(f"{server} is already isolated")
+    else:
+        print(f"Isolated {local.isolate(server)}")
 
 
 @command("heal", ("Heal all partitions", "raftsim cluster heal"), ("Clear every fault", "raftsim cluster heal -all"))
@@ -169,7 +196,7 @@ def heal(*, name: str | None, everything: bool) -> None:
     """
     local = open_cluster(name)
     if not everything:
-        running = LocalFaults(local).heal_running()
+        running = local.heal()
         print(f"Healed all links on {', '.join(running)}" if running else "Healed all links")
         return
     for server in clear_faults(local):

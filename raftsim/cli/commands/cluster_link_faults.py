@@ -10,14 +10,16 @@ from raftsim.cli.arguments import cluster_arguments
 from raftsim.cli.arguments.fault_options import ALL, flag, given_options, key_option, parse_value, select_servers
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.commands.cluster_injection import attached_faults, inject, require_raftsim_servers, show_injected
-from raftsim.cli.commands.cluster_shared import name_option, open_cluster
+from raftsim.cli.commands.cluster_shared import name_option, open_cluster, show_no_effect
 from raftsim.faults.catalog import FAULTS
 from raftsim.faults.fault import Needs
 from raftsim.faults.kinds.links import ChangeLinks, ClogLinks, CutLinks
-from raftsim.faults.partition_shapes import SHAPES, links_between_groups
+from raftsim.faults.partition_shapes import SHAPES, links_between_groups, with_unlisted
 from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_faults import link_faults
 from raftsim.local_cluster.faults_in_effect import merged_links
 from raftsim.local_cluster.injected_fault import InjectedFault
+from raftsim.local_cluster.link_fault_groups import CUT
 from raftsim.scenario.language.read_network import LINK
 from raftsim.scenario.language.yaml_fields import Field
 
@@ -46,7 +48,7 @@ _QUALIFIES: Final = {"reorder": "delay", "queue_bytes": "bandwidth"}  # keys tha
     The first argument can also be one of the scenario language's shapes: {", ".join(SHAPES)}. The servers that you list
     after it take the shape's first positions.
 
-    The partition stays in effect across restarts, until you run 'raftsim cluster heal'.
+    Partitions add up, and stay in effect across restarts, until you run 'raftsim cluster heal'.
     """,
 )
 @name_option
@@ -54,13 +56,15 @@ _QUALIFIES: Final = {"reorder": "delay", "queue_bytes": "bandwidth"}  # keys tha
 def partition(*, name: str | None, groups: Sequence[str]) -> None:
     cluster = open_cluster(name)
     shape = SHAPES.get(groups[0])
-    sides = [select_servers(cluster, group) for group in groups[bool(shape) :]]
-    listed = list(dict.fromkeys(server for side in sides for server in side))
-    others = tuple(server for server in cluster.nodes if server not in listed)
-    sides += [others] if others else []
-    links = shape([*listed, *others]) if shape else links_between_groups(cluster.nodes, sides)
+    sides = with_unlisted([select_servers(cluster, group) for group in groups[bool(shape) :]], cluster.nodes)
+    in_order = list(dict.fromkeys(server for side in sides for server in side))
+    links = shape(in_order) if shape else links_between_groups(cluster.nodes, sides)
     if not links:
-        raise Failure("this partition wouldn't cut any link, because every server can still reach all the others")
+        show_no_effect("every server can still reach all the others")
+        return
+    if links <= {link for link, fault in link_faults(cluster).items() if fault == CUT}:
+        show_no_effect("these links are already cut")
+        return
     with attached_faults(cluster) as faults:
         inject(faults, CutLinks(frozenset(links)))
     cuts = merged_links(links, (("cut", ""),)) if shape else [InjectedFault("partition", tuple(sides))]
@@ -95,10 +99,10 @@ def link(*, name: str | None, src: str, dst: str, both: bool, **options: str | b
     Faults add up, and stay in effect across restarts, until you run 'raftsim cluster heal'.
     """
     given = given_options(options)
-    properties = {key: text for key, text in given.items() if key in LINK}
-    changes = {LINK[key][0]: parse_value(key, text, LINK[key][1]) for key, text in properties.items()}
-    clog_s = parse_value("clog", given["clog"], Field.duration_s) if "clog" in given else None
     cluster = open_cluster(name)
+    properties = {key: text for key, text in given.items() if key in LINK}
+    changes = {LINK[key][0]: parse_value(cluster, key, text, LINK[key][1]) for key, text in properties.items()}
+    clog_s = parse_value(cluster, "clog", given["clog"], Field.duration_s) if "clog" in given else None
     _check_properties(cluster, properties)
     ends = [(select_servers(cluster, src), select_servers(cluster, dst))]
     ends += [ends[0][::-1]] if both else []
@@ -111,7 +115,7 @@ def link(*, name: str | None, src: str, dst: str, both: bool, **options: str | b
         if clog_s is not None:
             inject(faults, ClogLinks(links, clog_s))
         if changes:
-            values = {key: parse_value(key, text, Field.plain) for key, text in properties.items()}
+            values = {key: parse_value(cluster, key, text, Field.plain) for key, text in properties.items()}
             steps = [{"link": {"from": list(ones), "to": list(others), **values}} for ones, others in ends]
             inject(faults, ChangeLinks(links, changes), steps)
     show_injected(cluster, list(merged_links(set(links), tuple(given.items()))))

@@ -23,6 +23,7 @@ from raftsim.faults.fault import Needs, ServerFault
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.parameters import REPAIR_KEY
 from raftsim.faults.table import Repair
+from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.log_corruption import restore_log
 from raftsim.scenario.language.fault_parameters import parameter_reader, required_keys
@@ -60,8 +61,8 @@ def _step_command(kind: _Kind) -> click.Command:
         for key in required_keys(kind.parameters(), kind.defaults()):
             if key not in given:
                 click.get_current_context().fail(f"{flag(key)} is required")
-        values = _values(kind, given)
         cluster = open_cluster(name)
+        values = _values(cluster, kind, given)
         servers = select_servers(cluster, node)
         with attached_faults(cluster) as faults:
             for server in servers:
@@ -76,8 +77,8 @@ def _disk_command() -> click.Command:
     def run(*, name: str | None, node: str, **options: str | bool | None) -> None:
         given = given_options(options)
         repairs = given.pop(REPAIR_KEY, None) is not None
-        values = {_DISK_FAULTS[key]: _values(_DISK_FAULTS[key], given) for key in given}
         cluster = open_cluster(name)
+        values = {_DISK_FAULTS[key]: _values(cluster, _DISK_FAULTS[key], given) for key in given}
         servers = select_servers(cluster, node)
         with attached_faults(cluster) as faults:
             for server in servers:
@@ -100,9 +101,9 @@ def _disk_option(kind: type[DiskFault[Any]]) -> Decorator:
     return parameter_option(parameter, kind.summary()) if parameter else key_option(kind.key(), "", kind.summary())
 
 
-def _values(kind: _Kind, given: Mapping[str, str]) -> dict[str, object]:
+def _values(cluster: LocalCluster, kind: _Kind, given: Mapping[str, str]) -> dict[str, object]:
     return {
-        name: parse_value(parameter.key, given[parameter.key], parameter_reader(parameter))
+        name: parse_value(cluster, parameter.key, given[parameter.key], parameter_reader(parameter))
         for name, parameter in kind.parameters().items()
         if parameter.key in given
     }

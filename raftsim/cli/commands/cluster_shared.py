@@ -54,3 +54,8 @@ def warn_of_optional_key(local: LocalCluster) -> None:
 def warn_of_unfinished_recovery(local: LocalCluster) -> None:
     if is_unfinished(local.directory):
         advise("Warning: a recovery is unfinished. To continue it, run", cluster_command(local.directory, "recover"))
+
+
+def show_no_effect(reason: str) -> None:
+    """Report that the cluster was already in the requested state, which isn't an error."""
+    print(f"No effect: {reason}")

@@ -16,7 +16,7 @@ from raftsim.cli.dashboard.write_check import WriteCheck
 from raftsim.faults.kinds.processes import Crash
 from raftsim.local_cluster.cluster import LEADER, LocalCluster
 from raftsim.local_cluster.errors import ClusterError, FaultRejected
-from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
+from raftsim.local_cluster.local_faults import LocalFaults
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import FAILURES, ApiRequest, ProductNode
 from raftsim.local_cluster.replaced_servers import replaced_servers
@@ -83,11 +83,8 @@ class Actions:
         name = server.name
         if server.is_isolated:
             raise NotApplicable(f"{name} is already isolated. Press h to heal its links.")
-        _require_running(view, server)
         words = "node isolate", view.cursor or LEADER
-        return self._on_cluster(
-            f"Isolate {name}", words, lambda faults: f"Isolated {faults.inject(IsolateProcess, name)}"
-        )
+        return self._on_cluster(f"Isolate {name}", words, lambda faults: f"Isolated {faults.cluster.isolate(name)}")
 
     def _restart(self, view: ClusterView) -> Action:
         if not view.selected and not view.stopped:
@@ -130,11 +127,12 @@ class Actions:
         if not view.link_faults:
             advice = f"{_bring_back(view)}." if view.stopped else "Press i to create one."
             raise NotApplicable(f"There are no link faults to heal. {advice}")
-        if len(view.stopped) == len(view.servers):
-            raise NotApplicable("Only running servers can be healed. Press r first.")
-        return self._on_cluster(
-            "Heal the links", ("heal",), lambda faults: f"Healed all links on {', '.join(faults.heal_running())}"
-        )
+
+        def heal(faults: LocalFaults) -> str:
+            running = faults.cluster.heal()
+            return f"Healed all links on {', '.join(running)}" if running else "Healed all links"
+
+        return self._on_cluster("Heal the links", ("heal",), heal)
 
     def _write(self, view: ClusterView) -> Action:
         if self._cluster.plan.spec.machine:

@@ -38,7 +38,7 @@ class Failure:
         """The steps that undo the failure. A lost disk has none, because its server is already restarted."""
         if self.kind == LINK:
             return [{"heal": "all"}]
-        return [{"restart": list(self.servers)}] if self.kind != DISK else []
+        return [{"start": list(self.servers)}] if self.kind != DISK else []
 
 
 def further_failures(servers: Sequence[str], leader: str | None, *, with_disks: bool) -> Iterator[Failure]:

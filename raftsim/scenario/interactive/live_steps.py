@@ -117,7 +117,7 @@ class LiveInteractiveSteps:
             self._last_faults = observe_faults(self._cluster, link_faults(self._cluster))
         isolated = out_of_service(table.of(Isolate))
         for name in sorted(isolated - current.isolated):  # the cluster logs the actions on processes itself
-            action_log.note(self._cluster.directory, action_log.Action(time.time(), Isolate.name, name))
+            action_log.note_isolation(self._cluster.directory, name)
         for recorded in self._steps.last_recorded:
             for server, logged in _fault_steps(recorded, applied, self._last_names):
                 action_log.note(

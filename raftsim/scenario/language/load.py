@@ -162,7 +162,7 @@ def _document(text: str, problems: Notes, only: Collection[str] | None) -> Field
     if only is not None and document.is_mapping:
         kept = [(key, value) for key, value in root.value if may_affect(Field(key, problems).word, only)]
         root.value = [*kept, *compose(_PLACEHOLDER_STEPS).value]
-    standardize_verbs(document)
+    standardize_verbs(document, text)
     return document
 
 

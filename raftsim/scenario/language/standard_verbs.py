@@ -15,23 +15,27 @@ from raftsim.scenario.language.operator_shorthand import FILE_SHORTHAND, PLAN_SH
 from raftsim.scenario.language.problems import BadScenario, FieldError
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.read_steps import VERBS
+from raftsim.scenario.language.saved_format import has_old_format
 from raftsim.scenario.language.synonyms import SYNONYMS
 from raftsim.scenario.language.yaml_fields import Block, Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
 
 
-def standardize_verbs(root: Field, *, planned: bool = False) -> None:
+def standardize_verbs(root: Field, text: str, *, planned: bool = False) -> None:
     """Rewrite the steps of the scenario at `root` in place. Errors are added to the field's problems.
 
-    Set `planned` if the steps are a maintenance plan.
+    `text` is the scenario's source. Set `planned` if the steps are a maintenance plan.
     """
     steps = _child(root, "steps")
     if steps is None:
         return
     has_shorthand = False
+    is_old = has_old_format(text)
     for step in _all_steps(steps):
         _replace_old_keys(step)
         _replace_synonym(step)
+        if is_old:
+            _keep_old_meaning(step, root, text)
         has_shorthand |= _is_shorthand(step, planned=planned)
     if has_shorthand:
         _expand_shorthand(steps, _translator(root, planned=planned))
@@ -77,6 +81,24 @@ def _replace_old_keys(step: Field) -> None:
             for fault, _ in value.value:
                 if fault.value == "mend":
                     fault.value = REPAIR_KEY
+
+
+def _keep_old_meaning(step: Field, root: Field, text: str) -> None:
+    """Spell out what a step meant before 0.7.0."""
+    for key, value in list(step.node.value):
+        if key.value == "partition" and _child(step, "unlisted") is None:
+            # Each item was a group, even in a flat list, and each server that wasn't listed was isolated.
+            step.node.value += _node_at({"unlisted": "isolated"}, key.start_mark).value
+            if value.id == "sequence":
+                value.value = [_in_list(item) if item.id == "scalar" else item for item in value.value]
+        elif key.value == "restart" and _child(root, "violates") and "since: restart" not in text:
+            key.value = "start"  # A counterexample skipped the step if the server was running.
+
+
+def _in_list(item: Any) -> Any:
+    group = _node_at([], item.start_mark)
+    group.value.append(item)
+    return group
 
 
 def _replace_synonym(step: Field) -> None:
@@ -175,7 +197,7 @@ def _inline_steps(block: Block, verb: str, translator: Translator) -> Iterator[s
         yield from translator.restart(verb, servers)
 
 
-def _node_at(step: dict[str, Any], mark: Any) -> Any:
+def _node_at(step: object, mark: Any) -> Any:
     """Return a node for `step`, in which everything is positioned at `mark`."""
     root = compose(json.dumps(step))
     pending = [root]

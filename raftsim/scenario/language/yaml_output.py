@@ -12,6 +12,7 @@ from typing import Any, Final
 from raftsim.scenario.language.durations import SECONDS
 from raftsim.scenario.language.read_scenario import KEYS
 from raftsim.scenario.language.read_steps import VERBS
+from raftsim.scenario.language.saved_format import FORMAT_LINE
 from raftsim.scenario.language.standard_verbs import standardize_verbs
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
@@ -40,13 +41,14 @@ def read(text: str, *, planned: bool = False) -> Any:
         return None
     document = Field(root, Notes())
     if document.is_mapping and any(key.value == "name" for key, _ in root.value):
-        standardize_verbs(document, planned=planned)
+        standardize_verbs(document, text, planned=planned)
     return document.plain()
 
 
 def write(document: Document, comment: Iterable[str] = ()) -> str:
     """Format a scenario as YAML, with the lines of `comment` as a header comment."""
     lines = [f"# {printable(line)}".rstrip() for line in comment]
+    lines += [FORMAT_LINE] if lines else []
     for key in ORDER:
         value = document.get(key)
         if key == "steps":

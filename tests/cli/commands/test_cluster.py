@@ -13,6 +13,7 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.credentials import NO_CREDENTIALS
+from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.select_cluster import select_cluster
 from raftsim.local_cluster.state_dir import existing_cluster
 from tests.agent.processes import alive, free_base_ports, get, raftsim
@@ -77,11 +78,32 @@ def test_env_avoids_a_server_that_cannot_reach_the_leader() -> None:
     assert ok("env") in usable
 
     # The other servers drop the messages now, so the only evidence is that n1 loses its leader.
+    local.heal()
     for plan in others:
         local.nodes[plan.name].block([first.id], NO_CREDENTIALS)
-    local.nodes["n1"].block([], NO_CREDENTIALS)
     wait_until(lambda: leader() in {"n2", "n3"} and nodes()[0]["leader"] is None)
     assert ok("env") in usable
+
+
+@pytest.mark.integration
+def test_isolation_outlasts_a_restart_and_covers_later_servers() -> None:
+    ok("start", "-http-port=0", "-rpc-port=0")
+    local = LocalCluster.open(existing_cluster("default"))
+    wait_until(lambda: [node["role"] for node in nodes()].count("follower") == 2)
+    followers = [node["name"] for node in nodes() if node["role"] == "follower"]
+    assert {local.select("follower").plan.name for _ in range(30)} == set(followers)
+    assert ok("node", "resume", "follower:1") == f"No effect: {followers[0]} is not paused\n"
+    name = followers[1]
+    ok("link", "-delay=1ms")
+    assert ok("node", "pause", "follower:2") == f"Paused {name}\n"
+    assert ok("node", "pause", name) == f"No effect: {name} is already paused\n"
+    ok("node", "isolate", name)
+    ok("node", "restart", name)
+    ok("node", "add")
+    faults = [fault.describe() for fault in faults_in_effect(LocalCluster.open(local.directory))]
+    assert faults[0] == f"{name} is isolated"
+    assert "delay 1ms" in faults[1]
+    wait_until(lambda: any(node["name"] == name and node["role"] == "pre-candidate" for node in nodes()))
 
 
 @pytest.mark.unforked
@@ -112,8 +134,8 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert (dead["pid"], dead["process"], dead["role"], dead["term"]) == (None, "dead", None, None)
     wait_until(lambda: leader() not in {None, first})
     assert "-" in ok("status")
-    assert "not running" in error_of("node", "kill", first)
-    assert "not running" in error_of("node", "isolate", first)
+    assert ok("node", "kill", first) == f"No effect: {first} is not running\n"
+    assert "not running" in error_of("node", "pause", first)
     running = next(node for node in nodes() if node["pid"])
     assert ok("env") == f"export NOMAD_ADDR=http://{running['http_address']}\n"
     assert ok("node", "restart", first) == f"Restarted {first}\n"

@@ -60,9 +60,10 @@ def test_written_file_fails_the_same_check(file: Path, capsys: pytest.CaptureFix
     comment = [line for line in small.text.splitlines() if line.startswith("#")]
     assert comment[0].startswith("# Fails the 'expectation' check: expect {leader: one} does not hold: leader is none")
     assert any("s  crash leader = n" in line for line in comment)
-    assert comment[-2:] == [
+    assert comment[-3:] == [
         "# 20 of 20 seeds fail the same way (tested seeds 0 to 19).",
         "# Replay: raftsim run small.yaml -seed=3",
+        "# Format: raftsim.scenario/2",
     ]
     assert main(["run", "small.yaml", "-seed=3"]) == 1
     assert main(["shrink", "small.yaml", "-seed=3"]) == 0

@@ -70,7 +70,7 @@ def test_outcome(
         (Key.REMOVE, view_of("leader follower dead", removed="n3"), "n3 has already been removed"),
         (Key.ADD, HEALTHY, "already a voter"),
         (Key.ADD, view_of("leader follower follower", removed="n3", cursor="n2"), "n2 is already a voter"),
-        (Key.ISOLATE, view_of("leader follower paused", cursor="n3"), "n3 is paused"),
+        (Key.ADD, view_of("leader follower paused", removed="n3", cursor="n3"), "n3 is paused"),
         (Key.REMOVE, view_of("leader dead follower", removed="n3", cursor="n3"), "n3 isn't a peer"),
         (Key.REMOVE, view_of("dead dead follower", cursor="n3"), "Press Esc and then r to bring n1 back"),
     ],

@@ -128,11 +128,11 @@ def test_keys_act_on_the_selected_server(home: Path) -> None:
         press(terminal, DOWN_ARROW, "> n1")
         name = press(terminal, DOWN_ARROW, "> (n2)")[1] if leader == "n1" else "n1"
         press(terminal, "k", f"✓ ok  Killed {name}")
-        press(terminal, "i", f"✗ refused  {name} is down")
-        press(terminal, "r", f"✓ ok  Restarted {name}")
         press(terminal, "i", f"✓ ok  Isolated {name}")
         press(terminal, "r", f"✓ ok  Restarted {name}")
-        terminal.wait_for("Healthy")  # the restart ended the isolation
+        press(terminal, "i", f"✗ refused  {name} is already isolated")
+        press(terminal, "h", "✓ ok  Healed all links")
+        terminal.wait_for("Healthy")
         press(terminal, "d", f"✓ ok  Removed {name}")
         terminal.wait_for(f"> {name} .* removed")
         press(terminal, ESCAPE, f"│ {name} .* removed")

@@ -33,7 +33,7 @@ def test_hint_reflects_the_local_cluster_state(tmp_path: Path) -> None:
         assert "n1 in the local cluster 'lab' is down" in err
         assert f"\n    export NOMAD_ADDR={second}" in err
         assert "pass -name=lab" in raftsim("cluster", "status", "-name=other").err
-        assert raftsim("cluster", "node", "start", "n2") == (1, "", "n2 is already running\n")
+        assert raftsim("cluster", "node", "start", "n2") == (0, "No effect: n2 is already running\n", "")
         assert raftsim("cluster", "node", "start", "n1").out == "Started n1\n"
         assert raftsim("cluster", "node", "crash", "n3").out == "Killed n3\n"
         raftsim("cluster", "stop")

@@ -1,0 +1,20 @@
+"""Recognize the scenarios that raftsim saved before 0.7.0, whose steps must keep the meanings that they had then."""
+
+import re
+from typing import Final
+
+FORMAT_LINE: Final = "# Format: raftsim.scenario/2"  # ends the header comment of every saved scenario
+_OLD_FORMAT_LINE: Final = "# Format: raftsim.scenario/1"
+# How shrunk scenarios, saved property tests and programs, and recordings start
+_SAVED_HEADERS: Final = ("# Fails the '", "# To replay: raftsim run ", "# Recorded from ")
+_OLD_RELEASE: Final = re.compile(r"0\.[0-6]\.")
+
+
+def has_old_format(text: str) -> bool:
+    lines = text.splitlines()
+    return _OLD_FORMAT_LINE in lines or (text.startswith(_SAVED_HEADERS) and FORMAT_LINE not in lines)
+
+
+def as_run_by(version: str, text: str) -> str:
+    """Return a scenario that means what `text` meant in that version of raftsim."""
+    return f"{text}\n{_OLD_FORMAT_LINE}\n" if _OLD_RELEASE.match(version) else text

@@ -1,0 +1,58 @@
+"""The scenarios that raftsim saved before 0.7.0 keep the meanings that `partition` and `restart` had then."""
+
+from dataclasses import replace
+
+import pytest
+
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.yaml_output import read, write
+from raftsim.scenario.record_replay import replay, run_traced
+from raftsim.scenario.runner import run_simulated
+
+HEADERS = [
+    "Fails the 'expectation' check: expect {leader: one} does not hold.",
+    "To replay: raftsim run saved.yaml -seed=1",
+    "Recorded from manual actions. To replay them: raftsim run FILE",
+]
+
+
+def scenario(step, head=""):
+    return f"name: a\n{head}cluster: {{nodes: 5}}\nsteps: [{{until: {{converged: true}}}}, {{{step}}}, {{run: 2s}}]\n"
+
+
+def output_of(text):
+    lines = []
+    run_simulated(parse(text, "saved.yaml"), 1, lambda line: lines.append(line.text))
+    return lines
+
+
+@pytest.mark.parametrize("header", HEADERS)
+@pytest.mark.parametrize(
+    ("value", "old", "new"),
+    [
+        ("[n1, n2]", "n1 | n2 | n3 | n4 | n5", "n1 n2 | n3 n4 n5"),
+        ("[[n3, n4], [n5]]", "n3 n4 | n5 | n1 | n2", "n3 n4 | n5 | n1 n2"),
+    ],
+)
+def test_saved_partition_keeps_its_groups(header, value, old, new):
+    text = scenario(f"partition: {value}")
+    saved_earlier = f"# {header}\n{text}"
+    assert f"partition {old}" in output_of(saved_earlier)
+    assert f"partition {old}" in output_of(write(read(saved_earlier), [header]))  # as when it's shrunk again
+    assert f"partition {new}" in output_of(write(read(text), [header]))
+
+
+def test_saved_counterexample_does_not_restart_a_running_server():
+    text = scenario("restart: leader", "violates: election safety\n")
+    elections = [sum(" LEADER " in line for line in output_of(each)) for each in (f"# {HEADERS[0]}\n{text}", text)]
+    assert elections == [1, 2]
+
+
+def test_old_trace_replays_its_partition(tmp_path, monkeypatch):
+    written = scenario("partition: [n1, n2]")
+    as_it_ran = parse(scenario("partition: [[n1], [n2], [n3], [n4], [n5]]"), "a.yaml")
+    monkeypatch.setattr("raftsim.scenario.record_replay.__version__", "0.6.0")
+    path = str(tmp_path / "trace.jsonl")
+    run_traced(replace(as_it_ran, text=written), 1, lambda _: None, path)
+    _, _, difference = replay(path)
+    assert difference is None
