@@ -1,9 +1,8 @@
 """Roles (named lists of policies), and the other objects that are stored as policies: namespaces and root keys.
 
 Each of these objects is stored as a policy with no rules. The policy's text holds the object's content, and its name
-holds the object's ID. This keeps the command and snapshot formats the same as in 0.1.0, so servers of any version can
-run in the same cluster. A token refers to a role in the same way as to a policy, and it inherits the role's policies.
-On a 0.1.0 server, a token's roles don't grant it any permissions.
+holds the object's ID. So they need no command or snapshot format of their own. A token refers to a role in the same way
+as to a policy, and it inherits the role's policies.
 """
 
 import json

@@ -9,7 +9,7 @@ from raftsim.raft.roles import FOLLOWER, LEARNER, MOVE, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.member_records import MemberRecord
 from raftsim.server.membership_planner import REPLACED, REQUESTED, plan_join
-from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.peer_messages import PeerInfo, Ping, Probe
 from raftsim.server.request_planner import membership_changes, removal
 from raftsim.server.requests import (
     INVALID,
@@ -206,9 +206,19 @@ def test_change_is_refused_if_leader_never_becomes_ready() -> None:
     assert outcomes == [Outcome(REFUSED, reason=NOT_READY)]
 
 
+def begin_own_removal(station, request):
+    """Request the leader's removal, show it that b and c can reach each other, and let them confirm the change."""
+    raft = station.node.raft
+    outcomes = station.ask(request)
+    station.receive(Ping("b", "a", Probe("a", "c", raft.term, raft.round, station.now(), answered=True)))
+    confirm(station, by="bc")
+    assert "a" not in raft.config.voters
+    return outcomes
+
+
 def test_leader_acknowledges_own_removal_before_stepping_down() -> None:
     station = leader_of_three()
-    outcomes = begin_change(station, RemovePeer(id="a"), confirmed_by="bc")
+    outcomes = begin_own_removal(station, RemovePeer(id="a"))
     station.sync()
     acknowledge(station, by="b")
     assert outcomes == []
@@ -437,7 +447,7 @@ def test_joint_change_completes_after_failed_transfer() -> None:
 def test_leader_acknowledges_own_replacement_before_stepping_down() -> None:
     station = leader_with_non_voter()
     acknowledge(station, by="c")
-    outcomes = begin_change(station, ChangeMembership(((VOTER, "d", ""), (REMOVE, "a", ""))), confirmed_by="bc")
+    outcomes = begin_own_removal(station, ChangeMembership(((VOTER, "d", ""), (REMOVE, "a", ""))))
     for by in "bcd":
         station.sync()
         acknowledge(station, by=by)
