@@ -67,8 +67,7 @@ from tests.scenario.steps.test_fault_actions import HEAD, simulate
         ),
         # invalid
         ("  - crash: follower:3\n", INVALID, 5, "'follower:3' doesn't match any server. State: n1"),
-        ("  - restart: all\n", INVALID, 5, "'all' doesn't match any server"),
-        ("  - restart: first\n", INVALID, 5, "'first' doesn't match any server"),
+        ("  - crash: n1\n  - resume: n1\n", INVALID, 6, "'n1' doesn't match any server that is up"),
         (
             "  - crash: all\n  - put: 1\n",
             INVALID,
@@ -219,12 +218,12 @@ REPRODUCER = "name: x\nviolates: something\nsteps:\n  - until: {leader: one}\n  
 
 
 def test_reproducer_passes_when_its_steps_do_not_apply() -> None:
-    """Neither an empty hold nor a restart with no server down makes the run vacuous or invalid."""
+    """Neither an empty hold nor a selector without a match makes the run vacuous or invalid."""
     lines: list[Line] = []
-    steps = "  - hold: {kind: install}\n    as: some\n  - deliver: some\n    count: 1\n  - restart: first\n"
+    steps = "  - hold: {kind: install}\n    as: some\n  - deliver: some\n    count: 1\n  - crash: follower:3\n"
     report = run_simulated(parse(REPRODUCER + steps, "x.yaml"), 7, lines.append)
     assert (report.verdict, report.reason) == (PASS, "")
-    assert [line.text for line in lines if line.text.startswith("skipped: 'first' doesn't match any server")]
+    assert [line.text for line in lines if line.text.startswith("skipped: 'follower:3' doesn't match any server")]
     assert simulate(steps).verdict == INVALID
 
 

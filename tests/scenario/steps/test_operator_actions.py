@@ -10,7 +10,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.runner import run_simulated
-from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, PASS, VIOLATED, Report
+from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, PASS, VACUOUS, VIOLATED, Report
 
 HEAD = "name: x\nsteps:\n  - until: {converged: true}\n"
 CHANGES = """\
@@ -78,7 +78,7 @@ def test_random_selectors_skip_removed_servers() -> None:
             LIVENESS,
             "via n1 didn't complete within 0.001 s",
         ),
-        ("resume: n1", INVALID, "", "'n1' doesn't match any server"),
+        ("resume: n1", VACUOUS, "", "n1 is not paused"),
     ],
 )
 def test_operator_step_failures(step: str, verdict: str, failed_check: str, reason: str) -> None:
