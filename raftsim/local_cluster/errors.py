@@ -2,7 +2,7 @@
 
 
 class ClusterError(Exception):
-    """An action on a cluster failed. The message is a single line meant for the user."""
+    """An action on a cluster failed. The message is meant for the user."""
 
 
 class NoCluster(ClusterError):

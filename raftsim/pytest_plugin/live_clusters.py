@@ -3,17 +3,15 @@
 import os
 import re
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from dataclasses import replace
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
 import pytest
 
 from raftsim.agent.client_environment import reach_loopback
-from raftsim.agent.config_values import MAX_SERVERS
 from raftsim.agent.import_state_machine import absolute, name_of, resolve_from
-from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.programs import adapter_of, find_program
@@ -21,11 +19,14 @@ from raftsim.products.registry import ADDRESS_VARIABLES, PRODUCTS
 from raftsim.pytest_plugin import shell_variables
 from raftsim.pytest_plugin.default_port import DefaultPortGuard, guard_default_port
 from raftsim.pytest_plugin.redirect_notice import REDIRECT_NOTICE
+from raftsim.scenario.cluster_options import OPTIONS, head_of
+from raftsim.scenario.model.target import TargetError
 from raftsim.testing.cluster import RaftsimCluster
-from raftsim.testing.cluster_reuse import Pool
+from raftsim.testing.cluster_reuse import Pool, live_scenario
 from raftsim.testing.failure_report import FailureReport, recorded
+from raftsim.testing.fixture_cluster import warn_about_faults
 
-_OPTIONS: Final = {"nodes", "raft_protocol", "autopilot", "machine", "in_process", "reuse"}
+_OPTIONS: Final = {"in_process", "reuse", *OPTIONS}
 
 
 @contextmanager
@@ -33,25 +34,20 @@ def cluster_for_test(
     request: pytest.FixtureRequest, pool: Pool, temp_dir: Path
 ) -> Iterator[tuple[RaftsimCluster, FailureReport]]:
     """Yield a cluster from `pool` and the report to show if the test fails. The trace is stored under `temp_dir`."""
-    spec, pool_options = _cluster_options(request.node.get_closest_marker("raftsim"), request.path.parent)
-    if on := request.config.getoption("raftsim_on"):
-        spec = _on_product(spec, on, in_process=pool_options["in_process"])
+    options = _marker_options(request.node.get_closest_marker("raftsim"), request.path.parent)
+    in_process, reuse = (bool(options.pop(key, False)) for key in ("in_process", "reuse"))
+    head, program = _cluster_settings(options, request.config.getoption("raftsim_on"), in_process=in_process)
     guard = guard_default_port(request.node)
-    cluster = pool.acquire(spec, **pool_options)
+    cluster = pool.acquire(head, program, in_process=in_process, reuse=reuse)
     name = re.sub(r"\W+", "-", request.node.name).strip("-")[:80]
-    _hide_other_cluster(request.node, cluster, spec, guard)
+    _hide_other_cluster(request.node, cluster, cluster._local.plan.spec, guard)
     with pytest.MonkeyPatch.context() as environment:
         for variable, value in reach_loopback(os.environ).items():
             environment.setenv(variable, value)
         trace = temp_dir / "raftsim-traces" / f"{name}.jsonl"
         with recorded(cluster, trace) as report:
             yield cluster, report
-    with suppress(ClusterError):  # If a server is broken, the next test gets a new cluster anyway.
-        cluster.heal()
-    try:
-        cluster._finish()
-    finally:
-        pool.release()
+    warn_about_faults(pool.finish_test(), (str(request.path), (request.node.location[1] or 0) + 1))
 
 
 def _hide_other_cluster(
@@ -78,33 +74,35 @@ def _unrelated_addresses(spec: ClusterSpec) -> set[str]:
     return set(ADDRESS_VARIABLES) - {PRODUCTS[key].address_variable for key in related if key}
 
 
-def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:
-    if spec.machine or in_process:
-        pytest.skip(f"{'a custom state machine' if spec.machine else 'in_process'} requires raftsim servers, not {on}")
+def _cluster_settings(options: dict[str, Any], on: str, *, in_process: bool) -> tuple[dict[str, Any], str]:
+    """Return a scenario's top-level keys and the program for `--raftsim-on`. Skip a test that the product can't run."""
     try:
-        return replace(spec, program=find_program(on), raft_protocol=3, config={})
+        head = head_of(options)
+        live_scenario(head, "")
+    except ClusterError as error:
+        raise pytest.UsageError(f"the raftsim marker is invalid: {error}") from None
+    if not on:
+        return head, ""
+    if "machine" in head or in_process:
+        pytest.skip(f"{'in_process' if in_process else 'a custom state machine'} requires raftsim servers, not {on}")
+    head["cluster"] = {**head.get("cluster", {}), "raft_protocol": 3}  # No product has protocol 2 anymore.
+    try:
+        program = find_program(on)
+        live_scenario(head, program)
+    except TargetError as error:
+        pytest.skip(str(error))
     except ClusterError as error:
         pytest.exit(f"--raftsim-on: {error}", pytest.ExitCode.USAGE_ERROR)
+    return head, program
 
 
-def _cluster_options(mark: pytest.Mark | None, directory: Path) -> tuple[ClusterSpec, dict[str, bool]]:
-    """Return the cluster spec that a marker requests, and the keyword arguments for `Pool.take`.
-
-    `directory` is the directory that contains the test.
-    """
+def _marker_options(mark: pytest.Mark | None, directory: Path) -> dict[str, Any]:
+    """Return a marker's keyword arguments. `directory` is the directory that contains the test."""
     options = dict(mark.kwargs) if mark else {}
     if mark and (mark.args or not options.keys() <= _OPTIONS):
         raise pytest.UsageError(
             f"the raftsim marker only accepts these keyword arguments: {', '.join(sorted(_OPTIONS))}"
         )
-    pool_options = {key: bool(options.pop(key, False)) for key in ("in_process", "reuse")}
-    machine = name_of(options.pop("machine", ""))
-    config: dict[str, Any] = {"raftsim.fast_first_election": False}  # as in the virtual fixture
-    if machine:
-        config[MACHINE] = absolute(resolve_from(directory, machine))
-    spec = ClusterSpec(**options, http_port=0, rpc_port=0, faults=True, config=config)
-    if spec.nodes not in range(1, MAX_SERVERS + 1) or spec.raft_protocol not in {2, 3}:
-        raise pytest.UsageError(
-            f"the raftsim marker requires nodes to be from 1 to {MAX_SERVERS} and raft_protocol to be 2 or 3"
-        )
-    return spec, pool_options
+    if machine := name_of(options.get("machine", "")):
+        options["machine"] = absolute(resolve_from(directory, machine))  # The servers import it by name.
+    return options

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from raftsim.testing.failure_report import FailureReport
 
 _MARK: Final = (
-    "raftsim(nodes=3, raft_protocol=2, autopilot=False, machine='', in_process=False, reuse=False): configure the "
-    "raftsim_cluster fixture"
+    "raftsim(in_process=False, reuse=False, **settings): configure the raftsim_cluster fixture. The settings are those "
+    "of Cluster.launch, such as nodes=5"
 )
 _REPORT: Final[pytest.StashKey[FailureReport]] = pytest.StashKey()
 

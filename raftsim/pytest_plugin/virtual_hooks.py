@@ -22,8 +22,8 @@ from raftsim.pytest_plugin.virtual_state import (
 
 _FIXTURE: Final = "virtual_cluster"
 _MARK: Final = (
-    "virtual(seeds=1, servers=3, limit_s=3600, machine=''): configure an `async def` test that uses virtual_cluster. "
-    "seeds is either a count or a list of seeds"
+    "virtual(seeds=1, limit_s=3600, **settings): configure an `async def` test that uses virtual_cluster. "
+    "seeds is either a count or a list of seeds. The settings are those of Cluster.launch, such as nodes=5"
 )
 
 

@@ -26,7 +26,10 @@ from raftsim.pytest_plugin.virtual_state import (
     WAS_DEBUGGED,
     resolve,
 )
+from raftsim.scenario.cluster_options import OPTIONS
 from raftsim.testing.failure_report import last_events
+from raftsim.testing.fixture_cluster import warn_about_faults
+from raftsim.testing.virtual.program_run import LIMIT_S
 from raftsim.testing.virtual.simulate import Attempt
 from raftsim.testing.virtual.virtual_cluster import VirtualCluster
 from raftsim.virtual.actions import ActionRecord, ineffective_actions
@@ -34,7 +37,7 @@ from raftsim.virtual.failure import SimulationStalled
 from raftsim.virtual.isolation import warn
 from raftsim.virtual.process_patches import patched
 
-_OPTIONS: Final = {"seeds", "servers", "limit_s", "machine"}
+_OPTIONS: Final = {"seeds", "limit_s", *OPTIONS}
 # `pytest.fail` doesn't raise an Exception, and neither does a task group that contains such a failure.
 _FAILURES: Final = (Exception, pytest.fail.Exception, BaseExceptionGroup)
 # Recording a trace slows a run down, so a replay gets this multiple of the first run's real time, plus the margin.
@@ -56,6 +59,7 @@ def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
     seeds, options = _options(list(item.iter_markers("virtual")))
     if isinstance(options.get("machine"), str):
         options["machine"] = resolve_from(item.path.parent, options["machine"])
+    limit_s = options.pop("limit_s", LIMIT_S)
     if (only_seed := item.config.getoption("--virtual-seed")) is not None:
         seeds = [only_seed]
     trace = item.config.getoption("--virtual-trace")
@@ -65,15 +69,17 @@ def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
         )
     item.config.stash[WAS_DEBUGGED] = False
     action_records: list[ActionRecord] = []
+    ineffective_faults: list[list[str]] = []
     skips = []
     with patched():
         for index, seed in enumerate(seeds):
             if index > 0:
                 _clear_captured_output(item.funcargs)
-            attempt = Attempt(seed, trace=trace, **options)
+            attempt = Attempt(seed, options, limit_s, trace)
             start_s = monotonic()
             try:
                 action_records.append(_run_once(item, test, attempt))
+                ineffective_faults.append(attempt.ineffective_faults)
             except pytest.skip.Exception as skip:
                 skips.append(skip)
             except _FAILURES as error:
@@ -82,13 +88,15 @@ def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
                 can_replay = not attempt.failure.is_interrupted and not item.config.stash[WAS_DEBUGGED]
                 if can_replay and _passes_through(str(item.path), error):
                     real_limit_s = (monotonic() - start_s) * _REPLAY_FACTOR + _REPLAY_MARGIN_S
-                    replay = Attempt(seed, real_limit_s=real_limit_s, **options)
+                    replay = Attempt(seed, options, limit_s, real_limit_s=real_limit_s)
                     item.stash[EVENTS] = partial(_last_events, item, test, replay, type(error))
                 raise
     if len(skips) == len(seeds):
         raise skips[0]
     if skips:
         warn(f"the test passed, but it skipped {len(skips)} of its {len(seeds)} seeds: {skips[0].msg}")
+    if all(ineffective_faults):  # A fault at a random time is bound to miss with some seeds.
+        warn_about_faults(ineffective_faults[0], (str(item.path), (item.location[1] or 0) + 1))
     for label in ineffective_actions(action_records):
         warn(
             f"the test passed, but it always returned before the action {label} finished or injected a fault. "

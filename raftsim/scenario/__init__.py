@@ -8,6 +8,7 @@ The public API consists of `Cluster`, the types of its arguments and results, an
 - `simulated/`, `agents/`, `live/`: the implementations of `Target` for the two tiers and for live servers
 - `tiers.py`: creates the target for a scenario's tier
 - `runner.py`, `record_replay.py`, `python_api.py`: run a scenario in full, with a trace, or step by step from Python
+- `cluster_methods.py`, `fault_shorthand.py`, `cluster_options.py`: the methods and settings of every Python cluster
 - `single_run.py`, `junit_xml.py`: one run of `raftsim run`, and its result for CI
 - `step_parser.py`: parses single steps for Python programs and the web UI
 - `recording.py`: saves the calls of a Python program as a scenario file

@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any
+from typing import Any, Final
 
 from raftsim.base.tiers import AGENT
 from raftsim.scenario.language import python_values
@@ -17,11 +17,15 @@ from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Target, TargetError
 from raftsim.scenario.tiers import tier_problem
 
+_LINK_VERBS: Final = ("isolate", "partition", "link")
+
 
 class StepParser:
     """Parses Python values as if they appeared in `scenario`, and remembers the names that they bind."""
 
     def __init__(self, scenario: Scenario, target: Target) -> None:
+        self.within_s = scenario.cluster.default_within_s
+        self.other_hosts: tuple[str, ...] = ()  # hosts that aren't servers, but whose links can have faults
         self._scenario = scenario
         self._is_live = target.events() is None
         zones = [*scenario.cluster.zone_of.values(), *(zone for pair in scenario.network.zones for zone in pair)]
@@ -30,7 +34,8 @@ class StepParser:
 
     def step(self, document: dict[str, Any]) -> tuple[Step, Field]:
         """Return a step and its source. Raises BadScenario, or TargetError if the cluster doesn't support the step."""
-        step, field = self.parse(lambda field, names: (read_step(field, names), field), document)
+        with self._names.including(self.other_hosts if document.keys() & _LINK_VERBS else ()):
+            step, field = self.parse(lambda field, names: (read_step(field, names), field), document)
         if self._is_live:
             require_live_support(replace(self._scenario, steps=(step,)))
         elif self._scenario.tier == AGENT and (problem := tier_problem(replace(self._scenario, steps=(step,)))):
@@ -41,7 +46,7 @@ class StepParser:
         """Parse a value with `read`. Raises BadScenario for any problem, including those that `read` only notes."""
         notes = Notes()
         notes.election_s = self._scenario.cluster.settings.election_timeout_min_s
-        notes.within_s = self._scenario.cluster.default_within_s
+        notes.within_s = self.within_s
         try:
             parsed = read(python_values.field_of(value, notes, self.line()), self._names)
         except FieldError as error:

@@ -5,9 +5,8 @@
 - `clusters` and `faults` are Hypothesis strategies for property tests.
 - `ClusterStateMachine` is a base class for stateful property tests.
 
-Both fixtures send requests and change the membership through `controller.py`, which runs scenario steps and checks
-the history in `partial_history.py`, with the help of `deletions.py`. They inherit their faults from
-`fault_methods.py`. `fault_arguments.py` and `durations.py` translate their arguments.
+Both fixtures get their methods from `scenario/cluster_methods.py`, as `Cluster` does. `fixture_cluster.py` adds their
+checks of the history in `partial_history.py`, with the help of `deletions.py`.
 
 A property test's cluster is in `tested_cluster.py`, and `examples.py` ties it to a Hypothesis example. The `evidence`
 modules report what a pass proved, and `unused_names.py` finds settings that have no effect.

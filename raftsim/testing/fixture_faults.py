@@ -1,35 +1,25 @@
 """Adapts the fault primitives of live scenarios to the `raftsim_cluster` fixture."""
 
 from collections.abc import Collection
+from dataclasses import replace
 
 from raftsim.agent.process import RUNNING
 from raftsim.faults.partition_shapes import Link
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.local_node import ClusterNode
-from raftsim.local_cluster.product_node import ProductNode
-from raftsim.scenario.interactive.live_steps import cluster_of
-from raftsim.scenario.language.read_scenario import scenario_from_head
-from raftsim.scenario.live.fault_state import write_fault_file
 from raftsim.scenario.live.live_faults import LiveFaults
-from raftsim.scenario.live.on_product import on_product
-
-
-def reset_fault_file(node: ClusterNode) -> None:
-    """Make a server's next process start without faults, and with the leadership log that `figures` needs."""
-    node.faults_path.unlink(missing_ok=True)
-    if not isinstance(node, ProductNode):
-        write_fault_file(node, {}, records_leadership=True)
+from raftsim.scenario.model.scenario_model import Scenario, ScenarioCluster
 
 
 class FixtureFaults(LiveFaults):
-    """The primitives for servers that are already running. `scenario` describes the cluster, and has no steps."""
+    """The primitives for one test. Creating them resets the faults with which the servers next start."""
 
-    def __init__(self, cluster: LocalCluster) -> None:
-        spec = cluster.plan.spec
-        head = {"name": "test", "cluster": cluster_of(spec)}
-        self.scenario = on_product(scenario_from_head(head, "test"), spec.program)
-        super().__init__(cluster, self.scenario, keeps_settings=True, records_leadership=True)
-        self.fault_state.counts_effects = False  # Otherwise, `kill` would first wait for the server to respond.
+    def __init__(self, cluster: LocalCluster, scenario: Scenario) -> None:
+        self.scenario = scenario
+        given, usual = scenario.cluster, ScenarioCluster()
+        # The cluster's spec has `autopilot`. Unless the test sets anything else, the servers keep an agent's defaults.
+        node_settings = replace(given.node_settings, autopilot=usual.node_settings.autopilot)
+        keeps_settings = (given.settings, node_settings) == (usual.settings, usual.node_settings)
+        super().__init__(cluster, scenario, keeps_settings=keeps_settings, records_leadership=True)
 
     def heal(self, but: Collection[Link] = ()) -> None:
         """Also unblock any peers that the test blocked through the HTTP API, which would affect the next test."""

@@ -9,14 +9,14 @@ from raftsim.faults.table import ActiveFault, Repair
 from raftsim.replicated.calls import Call
 from raftsim.scenario import Cluster
 from raftsim.scenario.language.argument_types import Duration
-from raftsim.scenario.language.read_steps import VERBS
+from raftsim.scenario.language.waiting import waiting
 from raftsim.scenario.language.write_faults import repair_step
 from raftsim.scenario.model import scenario_model
 from raftsim.scenario.model.variable_requests import ClientRequest
 from raftsim.scenario.steps.basic_actions import expect
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import Ended, RunContext
-from raftsim.scenario.steps.run_report import INVALID, VACUOUS
+from raftsim.scenario.steps.run_report import INVALID
 from raftsim.server.requests import Command, Outcome, Query
 from raftsim.storm.fault_menu import DRAWN_FAMILIES
 from raftsim.testing.evidence import BUILT_IN
@@ -47,30 +47,11 @@ class TestedCluster(Cluster):
     def __repr__(self) -> str:
         return self._expression or f"<{len(self.names)} simulated servers>"
 
-    def fault(self, step: Step) -> None:
-        """Run a step, or do nothing if the step is currently impossible, such as killing a server that's down."""
-        self.try_step(step)
-
-    def try_step(self, step: Step) -> bool:
-        """Run a step like `fault`, and return whether it was possible."""
-        verb = next((key for key in step if key in VERBS), next(iter(step), ""))
-        options = {key: value for key, value in step.items() if key != verb}
-        outer, self._context.skips_ineffective_steps = self._context.skips_ineffective_steps, True
-        try:
-            with self._recorder.marking_generated(self._is_generated(step)):
-                self._execute(verb, step.get(verb), options)
-        except Ended as end:
-            if end.verdict not in (INVALID, VACUOUS):
-                raise
-            return False
-        finally:
-            self._context.skips_ineffective_steps = outer
-        return True
-
-    def repair(self) -> None:
+    @waiting
+    async def repair(self) -> None:
         """Clear all faults except `slow`, and wait for the servers to converge."""
         self.clear_faults({"except": "slow"})
-        self._converge()
+        await self._converge()
 
     def check_expectations(self) -> None:
         """Check the conditions in `expect`. Unlike `finish`, this allows faults that had no effect in this example."""
@@ -124,14 +105,26 @@ class TestedCluster(Cluster):
         if unclogged_at > self.now:  # No repair ends a clog.
             self.run(f"{ceil(1000 * (unclogged_at - self.now))}ms")
 
-    def _submit(
-        self, request: ClientRequest, within: Duration, via: str | None, call: Call[Any] | None = None
+    async def _try_step(self, step: Step) -> bool:
+        with self._recorder.marking_generated(self._is_generated(step)):
+            return await super()._try_step(step)
+
+    def _entry_point(self) -> str | None:
+        """Return a random running server, preferring members, so that requests also reach deposed leaders."""
+        target = self._context.target
+        configurations = self._context.view().server_groups.configurations
+        running = [name for name in target.names if target.is_up(name)]
+        members = [name for name in running if not configurations.excludes(target.ids[name])]
+        return self.rng.choice(members or running) if running else None
+
+    async def _submit(
+        self, request: ClientRequest, within: Duration | None, via: str | None, call: Call[Any] | None = None
     ) -> Outcome:
         if isinstance(request, Command | Query):
             self._before_request(request.data if isinstance(request, Command) else request.query)
-        return super()._submit(request, within, via, call)
+        return await super()._submit(request, within, via, call)
 
-    def _execute(self, verb: str, value: Any, options: dict[str, Any]) -> tuple[str, ...]:
+    async def _execute(self, verb: str, value: Any, options: dict[str, Any]) -> tuple[str, ...]:
         # A test's requests should meet a storm's disk faults, but its own repairs can't know about them.
         keeps_faults = verb in _KEEP_STORM_FAULTS or {verb: value} == CLEAR_ALL_BUT_SLOW
         if verb == "restart" or not (self._in_storm or keeps_faults):
@@ -140,8 +133,8 @@ class TestedCluster(Cluster):
             for repair in dict.fromkeys(Repair(fault.family, fault.location) for fault in active):
                 with self._recorder.attributing_to(BUILT_IN):
                     self.fault(repair_step(repair))
-        return super()._execute(verb, value, options)
+        return await super()._execute(verb, value, options)
 
-    def _run_step(self, step: scenario_model.Step) -> None:
+    async def _run_step(self, step: scenario_model.Step) -> None:
         with self._recorder.running(step):
-            super()._run_step(step)
+            await super()._run_step(step)

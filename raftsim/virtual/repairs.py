@@ -6,16 +6,21 @@ from typing import Final
 from raftsim.faults.parameters import REPAIR_KEY
 
 DISRUPTIVE_REPAIRS: Final = ("restart",)  # The other repairs do nothing to a healthy cluster.
+_LINK_FAULTS: Final = ("partition", "isolate", "link")
+_OUTAGES: Final = ("crash", "stop", "wipe", "disk")
+_ALL_FAULTS: Final = (*_LINK_FAULTS, *_OUTAGES, "pause", "clock", "slow")
 _REPAIRED_FAULTS: Final = {
-    "heal": ("partition", "isolate", "inject"),
-    "resume": ("pause", "inject"),
-    "restart": ("kill", "stop", "wipe", "disk", "inject"),
-    "clear_faults": ("partition", "isolate", "link", "pause", "kill", "stop", "wipe", "disk", "clock", "inject"),
+    "heal": _LINK_FAULTS,
+    "resume": ("pause",),
+    "restart": _OUTAGES,
+    "start": _OUTAGES,
+    "clear_faults": _ALL_FAULTS,
+    "repair": _ALL_FAULTS,
 }
 
 
 def repaired_faults(method: str, options: Mapping[str, object]) -> Collection[str]:
-    """Return the methods whose faults are repaired by calling `method` with these keyword arguments."""
+    """Return the steps whose faults are repaired by calling `method` with these keys."""
     restores_defaults = method in ("link", "clock") and not options
     if restores_defaults or REPAIR_KEY in options:
         return (method,)

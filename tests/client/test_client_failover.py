@@ -79,7 +79,7 @@ def test_idle_watch_fails_over(fault: str, role: str) -> None:
             await write(cluster, "new", via=others(cluster, name))
             await cluster.wait_until(lambda: values == ["old", "new"], MOVE_S)
 
-    simulate(main)
+    simulate(main, require_effects=False)  # The client may not try the servers that it can't reach.
 
 
 def test_watch_with_one_address_learns_the_leader() -> None:
@@ -190,7 +190,7 @@ def test_waiting_behind_successful_writes_does_not_use_up_the_retry_time() -> No
             await asyncio.gather(*(client.put(f"key{number}", {}) for number in range(1600)))
             assert any(status.process != "running" for status in cluster.status())
 
-    simulate(main)
+    simulate(main, require_effects=False)  # The client only uses some of its links.
 
 
 def test_error_reports_unresponsive_server() -> None:

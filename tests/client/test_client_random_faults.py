@@ -143,7 +143,7 @@ def run_seed(seed: int) -> Counter[str]:
             await run.run()
             return run.counts
 
-    return simulate(main, seed, servers=rng.choice([3, 3, 5]))
+    return simulate(main, seed, nodes=rng.choice([3, 3, 5]), require_effects=False)
 
 
 def test_watch_keeps_up_and_write_outcomes_are_accurate() -> None:

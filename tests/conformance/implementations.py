@@ -11,7 +11,6 @@ from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import ChangeLinks, ClogLinks, Cut, CutLinks, Isolate, LinkChange, Partition
 from raftsim.faults.kinds.processes import Outage, Pause
 from raftsim.faults.table import Repair
-from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.scenario import Cluster
 from raftsim.scenario.language.write_faults import fault_steps, repair_step
 from raftsim.scenario.model.operator_calls import OUTCOME, Reply, outcome_of
@@ -25,9 +24,7 @@ UNSUPPORTED = "unsupported"
 PATIENCE_S = 60
 SETTLE_S = 0.3  # virtual time for a change to reach every server
 # With these timeouts, a busy machine doesn't cause elections.
-LIVE_SPEC = ClusterSpec(
-    http_port=0, rpc_port=0, raft_protocol=2, faults=True, election_timeout_min_s=4, election_timeout_max_s=6
-)
+LIVE_HEAD = {"name": "conformance", "cluster": {"election": [4, 6]}}
 
 
 def run_on(implementation, body, directory=None, **cluster_options):
@@ -40,7 +37,7 @@ def run_on(implementation, body, directory=None, **cluster_options):
         simulate(main)
     elif implementation == LIVE:
         with closing(Pool(directory)) as pool:
-            body(LiveFixture(pool.acquire(LIVE_SPEC)))
+            body(LiveFixture(pool.acquire(LIVE_HEAD)))
     else:
         options = {"raft_protocol": 2, **cluster_options}
         with closing(Cluster.simulated(tier=implementation, cluster=options, disks={"form": "bytes"})) as cluster:
@@ -129,7 +126,7 @@ class Tier(Adapter):
 
 class Fixture(Adapter):
     def __init__(self, cluster):
-        super().__init__(cluster, cluster._controller._target)
+        super().__init__(cluster, cluster._context.target)
 
     def sleep(self, seconds):
         time.sleep(seconds)
@@ -184,7 +181,3 @@ class Fixture(Adapter):
 
 class LiveFixture(Fixture):
     is_live = True
-
-    def __init__(self, cluster):
-        super().__init__(cluster)
-        cluster._faults.fault_state.counts_effects = True

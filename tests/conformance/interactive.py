@@ -16,7 +16,6 @@ from raftsim.cli.main import main
 from raftsim.local_cluster.attachment import Attachment
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.merged_events import MergedEvents
-from raftsim.testing import RaftsimCluster
 from tests.conformance.scripted import PATH
 
 
@@ -60,7 +59,15 @@ class Commands:
         assert poll_until(condition, 60, 0.05)
 
     def leader(self, other_than=""):
-        return RaftsimCluster(LocalCluster.open(self._directory)).wait_for_leader(other_than)  # No command waits.
+        """Wait for a leader, which no command does."""
+        cluster, leaders = LocalCluster.open(self._directory), []
+
+        def is_elected():
+            leaders[:] = [each.name for each in cluster.status() if each.role == "leader" and each.raft["ready"]]
+            return len(leaders) == 1 and leaders != [other_than]
+
+        self.until(is_elected)
+        return leaders[0]
 
     def roles(self):
         return {name: server["role"] for name, server in self._servers().items() if server["role"]}

@@ -13,8 +13,8 @@ from textwrap import fill
 from typing import Any, Protocol, is_typeddict
 
 from raftsim.base.signatures import signature_of
+from raftsim.scenario import Cluster
 from raftsim.scenario.language.read_steps import VERBS
-from raftsim.testing import RaftsimCluster
 from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "python-api.md"
@@ -59,11 +59,13 @@ SHARED_MEMBERS = {
         "Each of these methods runs the [scenario step](scenario-language.md#steps) with the same name. Pass the "
         'step\'s value first, and its options as keyword arguments, as in `crash("leader", as_="old")`:'
     ),
+    "RaftsimCluster": "These members have the same arguments and effects as in [`Cluster`](#cluster): {plain}.",
     "VirtualCluster": (
-        "These members have the same arguments and effects as in [`RaftsimCluster`](#raftsimcluster): {plain}. So do "
+        "These members have the same arguments and effects as in [`Cluster`](#cluster): {plain}. So do "
         "these, which you must await: {awaited}."
     ),
 }
+FIXTURES = ("RaftsimCluster", "VirtualCluster")
 # Constants have no docstrings.
 CONSTANTS = {
     "raftsim.check.OK": "The verdict for a linearizable history.",
@@ -141,7 +143,7 @@ def _class_section(cls: type) -> Iterator[str]:
     if described:
         yield "Members:"
         yield "\n".join(described)
-    if cls.__name__ == "VirtualCluster":
+    if cls.__name__ in FIXTURES:
         plain = ", ".join(f"`{name}`" for name, label in shared if not label.startswith("await "))
         awaited = ", ".join(f"`{name}`" for name, label in shared if label.startswith("await "))
         yield fill(SHARED_MEMBERS[cls.__name__].format(plain=plain, awaited=awaited), 120)
@@ -153,8 +155,8 @@ def _class_section(cls: type) -> Iterator[str]:
 def _is_shared(cls: type, name: str, label: str, summary: str) -> bool:
     if cls.__name__ == "Cluster":
         return name in VERBS and VERBS[name].about.startswith(summary)
-    if cls.__name__ == "VirtualCluster":
-        return (name, label.removeprefix("await "), summary) in _members(RaftsimCluster)
+    if cls.__name__ in FIXTURES:
+        return (name, label.removeprefix("await "), summary) in _members(Cluster)
     return False
 
 

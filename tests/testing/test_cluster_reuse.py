@@ -5,7 +5,6 @@ from contextlib import closing
 
 import pytest
 
-from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import faults_file_of
 from raftsim.pytest_plugin.live_clusters import cluster_for_test
@@ -14,7 +13,7 @@ from raftsim.testing.cluster_reuse import Pool
 from tests.testing.stale_reads import repeat_first_read
 
 pytestmark = [pytest.mark.live, pytest.mark.integration]
-SPEC = ClusterSpec(http_port=0, rpc_port=0, faults=True)
+HEAD = {"name": "test"}
 
 
 @pytest.fixture
@@ -25,7 +24,7 @@ def pool(tmp_path):
 
 def test_cluster_is_reused_until_its_membership_changes(pool):
     def acquire():
-        return pool.acquire(SPEC, in_process=True, reuse=True)
+        return pool.acquire(HEAD, in_process=True, reuse=True)
 
     assert acquire().write("a", "b").kind == "ok"
     cluster = acquire()
@@ -43,15 +42,15 @@ def test_closing_restores_the_logger(pool, monkeypatch, caplog):
     logger, handler = logging.getLogger("raftsim"), logging.NullHandler()
     caplog.set_level(logging.ERROR, logger.name)
     monkeypatch.setattr(logger, "handlers", [handler])
-    pool.acquire(SPEC, in_process=True)
+    pool.acquire(HEAD, in_process=True)
     pool.close()
     assert (logger.level, logger.handlers, logger.propagate) == (logging.ERROR, [handler], True)
 
 
 def test_reuse_heals_a_paused_server(pool):
-    cluster = pool.acquire(SPEC)
+    cluster = pool.acquire(HEAD)
     name = cluster.pause(cluster.isolate("follower"))
-    reused = pool.acquire(SPEC, reuse=True)
+    reused = pool.acquire(HEAD, reuse=True)
     local = reused._local
     assert local is cluster._local
     assert local.nodes[name].blocked(local.credentials) == []
@@ -59,19 +58,36 @@ def test_reuse_heals_a_paused_server(pool):
     reused.wait_for_leader()
 
 
-def test_heal_unblocks_peers_that_the_test_blocked_itself(pool):
-    cluster = pool.acquire(SPEC, in_process=True)
+def test_teardown_unblocks_peers_that_the_test_blocked_itself(pool):
+    cluster = pool.acquire(HEAD, in_process=True)
     local = cluster._local
-    local.isolate("n1")
-    cluster.heal()
+    local.nodes["n1"].block([cluster.raft_id("n2")], local.credentials)
+    pool.finish_test()
     assert local.nodes["n1"].blocked(local.credentials) == []
 
 
 def test_clock_fault_keeps_the_settings_and_prevents_reuse(pool):
-    cluster = pool.acquire(SPEC, in_process=True)
+    cluster = pool.acquire(HEAD, in_process=True)
     cluster.clock("n1", jump_s="1ms")
     assert faults_file_of(cluster._local.nodes["n1"])["settings"] == {}
-    assert pool.acquire(SPEC, in_process=True, reuse=True)._local is not cluster._local
+    assert pool.acquire(HEAD, in_process=True, reuse=True)._local is not cluster._local
+
+
+def test_step_that_the_pool_cannot_undo_prevents_reuse(pool):
+    head = {**HEAD, "cluster": {"nodes": 1}}
+    cluster = pool.acquire(head, in_process=True)
+    cluster.hold({"kind": "vote"}, as_="votes")
+    assert pool.acquire(head, in_process=True)._local is not cluster._local
+
+
+def test_reused_cluster_keeps_its_network(pool):
+    head = {**HEAD, "cluster": {"nodes": 2}, "network": {"delay": "20ms"}}
+    first = pool.acquire(head, in_process=True, reuse=True)
+    first.isolate("n1")
+    pool.finish_test()
+    cluster = pool.acquire(head, in_process=True, reuse=True)
+    assert cluster._local is first._local
+    assert list(faults_file_of(cluster._local.nodes["n1"])["links"]["models"]) == [cluster.raft_id("n2")]
 
 
 @pytest.mark.raftsim(nodes=1, in_process=True)

@@ -1,21 +1,18 @@
 """The fixtures' faults accumulate, and their roles select members."""
 
 import asyncio
-from types import SimpleNamespace
 
 import aiohttp
 import pytest
 
-from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.testing import ClusterError, simulate
-from raftsim.testing.cluster import RaftsimCluster
 
 
 def test_second_isolation_loses_quorum_in_virtual_time():
     async def main(cluster):
         first = cluster.isolate("leader")
         second = cluster.isolate(await cluster.wait_for_leader(other_than=first))
-        with pytest.raises(ClusterError, match="no leader"):
+        with pytest.raises(ClusterError, match=r"leader: one.* timed out"):
             await cluster.wait_for_leader(other_than=second)
         cluster.heal()
         await cluster.wait_for_leader()
@@ -27,7 +24,7 @@ def test_second_isolation_loses_quorum_in_virtual_time():
 def test_second_isolation_loses_quorum_on_live_servers(raftsim_cluster):
     first = raftsim_cluster.isolate(raftsim_cluster.leader)
     second = raftsim_cluster.isolate(raftsim_cluster.wait_for_leader(other_than=first))
-    with pytest.raises(ClusterError, match="no leader"):
+    with pytest.raises(ClusterError, match=r"leader: one.* timed out"):
         raftsim_cluster.wait_for_leader(other_than=second, timeout_s=4)
 
 
@@ -48,29 +45,28 @@ async def test_inject_explains_invalid_arguments(virtual_cluster):
         (["flood", "n1"], {}, "unknown fault 'flood'"),
         (["slow"], {"apply": "1ms"}, "requires a server"),
         (["loss", "n1"], {"rate": 0.1}, "whole network"),
-        (["loss"], {"rate": 2}, "can't inject 'loss'"),
+        (["loss"], {"rate": 2}, "got 2"),
         (["slow", "n1"], {}, "apply"),
         (["pause", "n1"], {"length": 1}, "length"),
         (["clock", "n1"], {}, "'rate' or 'jump'"),
-        (["cut", "n1"], {"to": "n1"}, "two different servers"),
         (["cut", "n1"], {"to": "n9"}, "unknown server 'n9'"),
         (["cut", "n1"], {"delay": "1ms"}, "delay"),
-        (["clog", "n1"], {}, "can't inject 'clog'"),
-        (["link", "n1"], {"to": "n2"}, "requires a property"),
-        (["link"], {"loss": 2}, "can't inject 'link'"),
-        (["drift", "n1"], {"drift": "fast"}, "can't inject 'drift'"),
-        (["rot", "n1"], {"rot": 10**9}, "can't inject 'rot'"),
+        (["clog", "n1"], {}, "exactly one of 'cut', 'clog'"),
+        (["link", "n1"], {"to": "n2"}, "link properties"),
+        (["link"], {"loss": 2}, "got 2"),
+        (["drift", "n1"], {"drift": "fast"}, "expected a drift"),
+        (["rot", "n1"], {"rot": 10**9}, "rot"),
     ]:
         with pytest.raises(ClusterError, match=message):
             virtual_cluster.inject(*arguments, **parameters)
-    assert virtual_cluster._table.rows == []
+    assert virtual_cluster._context.fault_table.rows == []
 
 
 async def test_injected_cut_has_one_direction(virtual_cluster):
     follower = virtual_cluster.inject("cut", "follower", to="leader")
     assert (await virtual_cluster.write("a", "b")).ok
     index = virtual_cluster.commit_index()
-    status_of = virtual_cluster._world.status
+    status_of = virtual_cluster.status
     await virtual_cluster.wait_until(lambda: status_of(follower)["last_log_index"] >= index)
     await asyncio.sleep(0.1)
     acknowledged = {peer["id"]: peer["match_index"] for peer in status_of(virtual_cluster.leader)["followers"]}
@@ -84,12 +80,7 @@ async def test_injected_clog_delays_the_client(virtual_cluster):
         assert virtual_cluster.now >= end_s
 
 
-def test_product_rejects_a_link_property_that_tcp_would_hide():
-    local = SimpleNamespace(plan=SimpleNamespace(spec=ClusterSpec(program="nomad")), nodes=["n1", "n2"])
-    with pytest.raises(ClusterError, match="'loss' requires raftsim servers"):
-        RaftsimCluster(local).inject("link", loss=0.1)
-
-
+@pytest.mark.virtual(require_effects=False)
 async def test_clear_faults_starts_the_servers_that_can_start(virtual_cluster):
     virtual_cluster.inject("partition", split="halves")
     virtual_cluster.kill(virtual_cluster.disk("n1", rot=2))

@@ -12,7 +12,7 @@ from raftsim.scenario.language.argument_types import Duration, Servers
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.read_operator_steps import MAX_JOINING
 from raftsim.scenario.language.read_operator_steps import request as operator_request
-from raftsim.scenario.language.step_table import StepMethods, step, waits, within
+from raftsim.scenario.language.step_table import StepMethods, waiting_step, waits, within
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.selectors import ANY, LEADER, named, union
 from raftsim.scenario.model.variable_requests import NAMESPACE, ClientRequest, ReadVariable, WriteVariable
@@ -110,21 +110,21 @@ def request_value(request: ClientRequest) -> dict[str, Any]:
             return {"query": list(request.query) if is_plain else {"hex": msgpack.packb(request.query).hex()}}
 
 
-def _verify(_block: Block, field: Field, _names: Names) -> Verify:
+def _verify(block: Block, field: Field, _names: Names) -> Verify:
     if not field.boolean():
         raise field.problem("'verify' only accepts true")
-    return Verify()
+    return Verify(block.get("within", Field.duration_s, None))
 
 
 class AttemptSteps(StepMethods):
     """Steps for runs in which requests may fail."""
 
-    @step(_attempt, {**schemas.object_with(_REQUESTS), "minProperties": 1, "maxProperties": 1})
+    @waiting_step(_attempt, {**schemas.object_with(_REQUESTS), "minProperties": 1, "maxProperties": 1})
     def attempt(
         self, request: dict[str, Any], *, via: Servers | None = None, wait: bool = True, within: Duration | None = None
     ) -> None:
         """Send one request, such as `{remove: leader}`, and continue whether it's ok, refused, or unknown."""
 
-    @step(_verify, schemas.TRUE)
-    def verify(self, everything: bool = True) -> None:
+    @waiting_step(_verify, schemas.TRUE)
+    def verify(self, everything: bool = True, *, within: Duration | None = None) -> None:
         """Check that no acknowledged write was lost, and that all reads and writes so far are linearizable."""

@@ -7,6 +7,7 @@ from typing import Final
 from raftsim.base.input.error_list import abridged
 from raftsim.base.quoting import MAX_MESSAGE_CHARS, escaped, one_line
 from raftsim.base.text_files import normalize_newlines
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.scenario.language.suggestions import equivalent, intended
 
 PROGRAM: Final = "program"  # name used for a scenario that has no file
@@ -44,13 +45,18 @@ class FieldError(Exception):
         self.problem = problem
 
 
-class BadScenario(ValueError):
+class BadScenario(ClusterError, ValueError):
     """Raised when a scenario contains errors. `problems` lists all of them in file order."""
 
     def __init__(self, file: str, problems: Collection[Problem]) -> None:
         self.file = file
         self.problems = sorted(problems, key=lambda problem: (problem.line, problem.column))
         super().__init__(self.summary() if file == PROGRAM else "\n".join(abridged(self.lines())))
+
+    @classmethod
+    def because(cls, problem: str) -> BadScenario:
+        """Return the error for an invalid argument in a Python program."""
+        return cls(PROGRAM, [Problem.without_position(problem)])
 
     def lines(self) -> list[str]:
         """Format each problem as `file:line:column: error: text`, omitting the position if it has none."""

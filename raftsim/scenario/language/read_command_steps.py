@@ -7,7 +7,7 @@ from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.argument_types import Duration, Servers
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.read_comparisons import comparison
-from raftsim.scenario.language.step_table import StepMethods, step, within
+from raftsim.scenario.language.step_table import StepMethods, waiting_step, within
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.operator_calls import REFERENCE
 from raftsim.scenario.steps.exec_command import Exec
@@ -43,7 +43,7 @@ def _word(field: Field, names: Names) -> str:
 class CommandSteps(StepMethods):
     """Steps that run a user's programs."""
 
-    @step(_exec, schemas.one_of(schemas.TEXT, schemas.list_of(_ARGUMENT)))
+    @waiting_step(_exec, schemas.one_of(schemas.TEXT, schemas.list_of(_ARGUMENT)))
     def exec(
         self,
         command: str | Sequence[str],

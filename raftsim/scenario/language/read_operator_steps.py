@@ -9,7 +9,7 @@ from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.argument_types import Duration, Servers
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of, one_or_list
-from raftsim.scenario.language.step_table import StepMethods, step, waits, within
+from raftsim.scenario.language.step_table import StepMethods, step, waiting_step, waits, within
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.operator_calls import CHANGES, REFERENCE
 from raftsim.scenario.model.selectors import ALL, LEADER, Selector
@@ -216,7 +216,7 @@ _BY_KEY: Final = [object_with({key: schemas.SELECTOR}, required=(key,)) for key 
 class OperatorSteps(StepMethods):
     """Steps that send requests to a server's operator API."""
 
-    @step(_remove, one_of(schemas.SELECTOR, *_BY_KEY))
+    @waiting_step(_remove, one_of(schemas.SELECTOR, *_BY_KEY))
     def remove(
         self,
         servers: Servers,
@@ -228,7 +228,7 @@ class OperatorSteps(StepMethods):
     ) -> None:
         """Remove servers from the configuration."""
 
-    @step(_leave, one_of(schemas.SELECTOR, *_BY_KEY))
+    @waiting_step(_leave, one_of(schemas.SELECTOR, *_BY_KEY))
     def leave(
         self,
         servers: Servers,
@@ -240,7 +240,7 @@ class OperatorSteps(StepMethods):
     ) -> None:
         """Remove servers gracefully. Each transfers leadership if needed, leaves the configuration, and stops."""
 
-    @step(_change, schemas.map_of(enum_of(CHANGES)))
+    @waiting_step(_change, schemas.map_of(enum_of(CHANGES)))
     def change(
         self,
         spec: dict[str, Any],
@@ -255,7 +255,7 @@ class OperatorSteps(StepMethods):
         Each value is `voter`, `non-voter`, or `remove`.
         """
 
-    @step(_transfer, one_of(schemas.SERVER, *_BY_KEY))
+    @waiting_step(_transfer, one_of(schemas.SERVER, *_BY_KEY))
     def transfer(
         self,
         servers: Servers,
@@ -268,7 +268,7 @@ class OperatorSteps(StepMethods):
     ) -> None:
         """Transfer leadership to the selected server."""
 
-    @step(_join, one_of(schemas.AMOUNT, object_with(_JOIN)))
+    @waiting_step(_join, one_of(schemas.AMOUNT, object_with(_JOIN)))
     def join(
         self,
         servers: int | dict[str, Any],
@@ -280,7 +280,7 @@ class OperatorSteps(StepMethods):
     ) -> None:
         """Start new servers and add them to the cluster."""
 
-    @step(_promote, one_of(schemas.SELECTOR, object_with(_PROMOTE)))
+    @waiting_step(_promote, one_of(schemas.SELECTOR, object_with(_PROMOTE)))
     def promote(
         self,
         servers: Servers | Mapping[str, Servers | Duration],
@@ -292,7 +292,7 @@ class OperatorSteps(StepMethods):
     ) -> None:
         """Promote non-voters to voters."""
 
-    @step(_demote, one_of(schemas.SELECTOR, *_BY_KEY))
+    @waiting_step(_demote, one_of(schemas.SELECTOR, *_BY_KEY))
     def demote(
         self,
         servers: Servers,
@@ -313,7 +313,7 @@ class OperatorSteps(StepMethods):
         recovered servers reject any other server that still has its old data, so wipe those servers before they rejoin.
         """
 
-    @step(_save, schemas.NAME)
+    @waiting_step(_save, schemas.NAME)
     def save(
         self,
         snapshot: str,
@@ -324,7 +324,7 @@ class OperatorSteps(StepMethods):
     ) -> None:
         """Save a snapshot of the cluster's state under the given name."""
 
-    @step(_restore, schemas.NAME)
+    @waiting_step(_restore, schemas.NAME)
     def restore(
         self,
         snapshot: str,
@@ -335,7 +335,7 @@ class OperatorSteps(StepMethods):
     ) -> None:
         """Restore the cluster's state from a saved snapshot. Writes made after the snapshot are lost."""
 
-    @step(request, schemas.reference("request"))
+    @waiting_step(request, schemas.reference("request"))
     def operator(
         self,
         spec: dict[str, Any],

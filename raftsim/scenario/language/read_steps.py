@@ -18,7 +18,7 @@ from raftsim.scenario.language.read_command_steps import CommandSteps
 from raftsim.scenario.language.read_conditions import KEYS as CONDITION_KEYS
 from raftsim.scenario.language.read_fault_steps import FaultSteps
 from raftsim.scenario.language.read_operator_steps import OperatorSteps
-from raftsim.scenario.language.step_table import step, verbs_of
+from raftsim.scenario.language.step_table import verbs_of, waiting_step
 from raftsim.scenario.language.synonyms import intended_verb
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.scenario_model import Step
@@ -32,9 +32,9 @@ def _repeat(block: Block, field: Field, names: Names) -> Repeat:
 
 
 class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps, AttemptSteps, CommandSteps):
-    """All steps, exposed as methods of `Cluster`."""
+    """All steps, exposed as methods of every Python cluster."""
 
-    @step(_repeat, schemas.AMOUNT)
+    @waiting_step(_repeat, schemas.AMOUNT)
     def repeat(self, count: int, *, steps: Sequence[dict[str, Any]] = ()) -> None:
         """Run the steps in `steps` the given number of times."""
 

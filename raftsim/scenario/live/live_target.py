@@ -21,6 +21,7 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.products.programs import adapter_of
 from raftsim.raft.roles import LEADER
+from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_scenario import scenario_directory
 from raftsim.scenario.live.live_api import STATUS_TIMEOUT_S, StatusReader, call
 from raftsim.scenario.live.live_clients import LiveClients
@@ -34,6 +35,7 @@ from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.snapshot_loads import SnapshotLoads
 from raftsim.scenario.model.target import ClientRun, Pairs, TargetError, Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, request_of
+from raftsim.scenario.steps.run_context import Ended
 from raftsim.server.status_types import ServerStatus
 from raftsim.sim.sample_requests import Samples
 from raftsim.trace.timeline.leader_watch import Window
@@ -65,6 +67,8 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
                     yield target
             finally:
                 cluster.kill_all()
+        except BadScenario, Ended, TargetError:
+            raise
         except ClusterError as error:
             raise TargetError(str(error)) from None
 

@@ -34,7 +34,7 @@ def member(group: str, number: int) -> Selector:
 
 def numbered_follower(text: str, number: int) -> Selector:
     """Select a follower by its 1-based position in name order, as in `follower:2`."""
-    return Selector(text, lambda view: tuple(view.followers()[number - 1 : number]))
+    return Selector(text, lambda view: tuple(view.selectable_followers()[number - 1 : number]))
 
 
 def in_zone(zone: str) -> Selector:
@@ -99,7 +99,7 @@ ANY = Selector("any", lambda view: _one_of(view.members_in_service(), view), is_
 ALL = Selector("all", _all)
 WORDS = {
     "leader": LEADER,
-    "follower": Selector("follower", lambda view: _one_of(view.followers(), view), is_random=True),
+    "follower": Selector("follower", lambda view: _one_of(view.selectable_followers(), view), is_random=True),
     "any": ANY,
     "minority": Selector("minority", _minority, is_random=True),
     "majority": Selector("majority", _majority, is_random=True),

@@ -8,6 +8,7 @@ from raftsim.check import Operation
 from raftsim.check.violation import Violation
 from raftsim.faults.fault import EffectCount
 from raftsim.faults.table import FaultTable
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.meter import Meter
 from raftsim.scenario.model.operator_calls import Call, Reply
@@ -194,7 +195,7 @@ class InvariantBroken(Exception):
         self.violation = violation
 
 
-class TargetError(Exception):
+class TargetError(ClusterError):
     """Raised when the cluster can't be started or reached, or doesn't support a step. The message says why."""
 
 

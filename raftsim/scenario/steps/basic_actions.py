@@ -143,15 +143,20 @@ class Restart:
         if not self.starts:
             context.report.expectations += 1
             return
-        if not await context.wait(lambda view: all(view.statuses[name] for name in servers), self.within_s):
-            halt_reasons = "".join(
-                f" ({name}: {reason})" for name in servers if (reason := context.target.halted(name))
+
+        def failures() -> list[str]:
+            reasons = {name: context.target.halted(name) for name in servers if not context.target.is_up(name)}
+            return [f"{name} failed to start: {reason}" for name, reason in reasons.items() if reason]
+
+        def is_decided(view: ObservedState) -> bool:
+            return all(view.statuses[name] for name in servers) or bool(failures())
+
+        if not await context.wait(is_decided, self.within_s):
+            raise context.timed_out(
+                f"restart {self.server.text}: no response within {context.limit(self.within_s)}", self.within_s
             )
-            raise context.violated(
-                f"restart {self.server.text}: no response within {context.limit(self.within_s)}{halt_reasons}",
-                LIVENESS,
-                advice="" if halt_reasons else context.timeout_advice(self.within_s),
-            )
+        if failed := failures():
+            raise context.violated(f"restart {self.server.text}: {'; '.join(failed)}", LIVENESS)
         if context.product.readds_running_servers:
             for name in servers:
                 await re_add(context, name, self.within_s)

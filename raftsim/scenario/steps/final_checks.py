@@ -136,7 +136,17 @@ def _check_linearizable(context: RunContext, history: list[Operation]) -> CheckR
 class Verify:
     """Check that no acknowledged write was lost, and that the requests from all steps and clients are linearizable."""
 
+    within_s: float | None = None  # replaces the default timeout of each read
+
     async def execute(self, context: RunContext) -> None:
+        usual_s = context.default_within_s
+        context.default_within_s = self.within_s or usual_s
+        try:
+            await self._verify(context)
+        finally:
+            context.default_within_s = usual_s
+
+    async def _verify(self, context: RunContext) -> None:
         await _finish_batches(context)
         clients = context.server_groups.history.client_results.values()
         if not context.requests.has_acknowledged_write() and not any(results.acked(0.0) for results in clients):

@@ -15,6 +15,7 @@ from raftsim.faults.kinds.clocks import ClockFault
 from raftsim.faults.kinds.disks import CorruptLog, MisdirectWrite, SkipSyncs
 from raftsim.faults.kinds.links import Cut
 from raftsim.faults.kinds.processes import Outage, Pause, Wipe
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.needs import Need
 from raftsim.products.registry import PRODUCTS
@@ -457,7 +458,7 @@ class RunningCommand(Protocol):
         """If the command has exited, check its exit code and remove it from `context.commands`. Raises Ended."""
 
 
-class Ended(Exception):
+class Ended(ClusterError):
     """Raised when a step can't run or has an unexpected result, which ends the run.
 
     `verdict` is the run's verdict, and `failed_check` names the check that failed, if any. `reason` is the full

@@ -250,7 +250,8 @@ def test_restart_outcome_must_match_the_starts_option() -> None:
     assert "started, but was expected to fail" in healthy.reason
     corrupt = simulate(EFFECTIVE_FAULTS["rot"].replace("starts: false", "within: 1s"))
     assert (corrupt.verdict, corrupt.line) == (VIOLATED, 9)
-    assert corrupt.reason.startswith("restart bad: no response within 1 s")
+    assert corrupt.reason.startswith("restart bad: n")
+    assert " failed to start: " in corrupt.reason
     assert "corrupt at offset 40" in corrupt.reason
 
 

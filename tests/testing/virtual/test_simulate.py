@@ -29,9 +29,7 @@ def public(kind: type) -> set[str]:
 
 
 def test_interface_matches_the_live_cluster() -> None:
-    assert public(VirtualCluster) - public(RaftsimCluster) == {"after", "link"}
-    # `environment` is for other processes, which aren't allowed in virtual time.
-    assert public(RaftsimCluster) - public(VirtualCluster) == {"environment"}
+    assert public(VirtualCluster) - {"after"} == public(RaftsimCluster)
 
 
 async def leader_of(cluster: VirtualCluster, name: str) -> str:
@@ -66,7 +64,7 @@ def test_wait_for_leader_ignores_a_leader_without_quorum(fault: str) -> None:
         old = getattr(cluster, fault)("leader")
         assert await cluster.wait_for_leader() != old
         cluster.kill("leader")
-        with pytest.raises(ClusterError, match="there is no leader after 5 s"):
+        with pytest.raises(ClusterError, match="timed out after 5 s"):
             await cluster.wait_for_leader(timeout_s=5)
 
     simulate(main)
@@ -131,7 +129,7 @@ def test_disk_and_clock_faults() -> None:
         cluster.disk(broken, slow=3)
         cluster.clock(broken, rate=2.0, jump_s=3600)
         assert await leader_of(cluster, broken)
-        with pytest.raises(ClusterError, match="exactly one disk fault"):
+        with pytest.raises(ClusterError, match="exactly one fault"):
             cluster.disk(broken, scratch=True)
 
     simulate(main)
@@ -140,7 +138,7 @@ def test_disk_and_clock_faults() -> None:
 def test_wiped_server_can_restart() -> None:
     async def main(cluster: VirtualCluster) -> None:
         wiped = cluster.wipe("follower")
-        with pytest.raises(ClusterError, match=f"{wiped} is not running"):
+        with pytest.raises(ClusterError, match=f"'{wiped}' doesn't match any server that is up"):
             cluster.pause(wiped)
         cluster.restart(wiped)
         assert await leader_of(cluster, wiped)
@@ -153,10 +151,10 @@ def test_usage_errors_have_short_messages() -> None:
         with pytest.raises(ClusterError, match="unknown server 'n9'"):
             cluster.kill("n9")
         cluster.kill("leader")
-        with pytest.raises(ClusterError, match="the cluster currently has no leader"):
+        with pytest.raises(ClusterError, match="no leader yet"):
             _ = cluster.address
         cluster.kill("follower")
-        with pytest.raises(ClusterError, match="there is no leader after 3 s"):
+        with pytest.raises(ClusterError, match="timed out after 3 s"):
             await cluster.wait_for_leader(timeout_s=3)
 
     simulate(main)

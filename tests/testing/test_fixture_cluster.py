@@ -96,8 +96,8 @@ def test_live_fixture_tells_a_lost_variable_from_a_deleted_one(raftsim_cluster, 
     assert raftsim_cluster.write("b", "other").ok
     if change == "lose":
         with pytest.raises(ClusterError, match="lost a write"):
-            raftsim_cluster._finish()
-        raftsim_cluster._controller._history.end_guarantees()  # The fixture is about to repeat the check.
+            raftsim_cluster._block(raftsim_cluster._finish())
+        raftsim_cluster._requests.end_guarantees()  # The fixture is about to repeat the check.
 
 
 def test_verify_detects_a_lost_overwrite_of_the_programs_value(monkeypatch):
@@ -136,12 +136,13 @@ async def test_undoing_a_write_only_fails_an_explicit_check(virtual_cluster, cha
 def test_final_check_is_outside_the_time_limit():
     async def main(cluster):
         await cluster.write("a", "b")
-        await asyncio.sleep(9.9 - cluster._world.now)
+        await asyncio.sleep(9.9 - cluster.now)
         cluster.isolate("leader")
 
-    simulate(main, limit_s=10)
+    simulate(main, limit_s=10, require_effects=False)
 
 
+@pytest.mark.virtual(require_effects=False)
 async def test_tasks_end_before_the_final_check(virtual_cluster):
     async def fail_later():
         virtual_cluster.isolate("leader")
@@ -217,6 +218,7 @@ def test_added_server_bypasses_the_proxy(monkeypatch):
     assert "127.0.1.4" in simulate(main)
 
 
+@pytest.mark.virtual(require_effects=False)
 async def test_isolation_covers_added_servers(virtual_cluster):
     virtual_cluster.isolate("client")
     name = (await virtual_cluster.add_peer()).server
@@ -229,7 +231,7 @@ async def test_removed_leader_is_not_selected_while_paused(virtual_cluster):
     await virtual_cluster.wait_for_leader(other_than=old)
     assert (await virtual_cluster.remove_peer(old)).kind == "ok"
     virtual_cluster.kill("leader")
-    with pytest.raises(ClusterError, match="no leader"):
+    with pytest.raises(ClusterError, match="'leader' doesn't match any server"):
         virtual_cluster.kill("leader")
 
 

@@ -1,0 +1,141 @@
+"""What both fixtures add to a cluster, because the program under test also sends requests to their servers."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext, suppress
+from math import inf
+from typing import Any, Final
+
+from raftsim import check
+from raftsim.base.tiers import PROTOCOL
+from raftsim.base.vacuous_warning import warn_vacuous
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.scenario.cluster_methods import ClusterMethods
+from raftsim.scenario.fault_shorthand import fault_keys
+from raftsim.scenario.model.scenario_model import Scenario, Step
+from raftsim.scenario.model.target import Target, TargetError
+from raftsim.scenario.steps import run_phases
+from raftsim.scenario.steps.basic_actions import expect
+from raftsim.scenario.steps.final_checks import Verify
+from raftsim.scenario.steps.inject_and_repair import ClearFaults
+from raftsim.scenario.steps.run_context import OnOutput, RunContext
+from raftsim.scenario.steps.run_report import Report
+from raftsim.server.requests import OK
+from raftsim.testing.deletions import Deletions, DeletionSource
+from raftsim.testing.partial_history import PartialHistory
+
+WITHIN_S: Final = 20.0  # An election takes a fraction of a second, but it can take much longer on a busy machine.
+PASSIVE_VERBS: Final = frozenset({"until", "run", "throughout", "check", "expect", "verify", "pick", "get", "put"})
+_FINAL_READ_S: Final = 1.0  # A test may end without a quorum, which shouldn't hold up the next test.
+
+
+def require_fixture_support(scenario: Scenario) -> None:
+    """Raise TargetError for a setting that no fixture can have."""
+    # Only steps drive background faults and `always`, and a fixture's time also passes between steps.
+    used = {"tier": scenario.tier != PROTOCOL, "background": scenario.background, "always": scenario.always}
+    if keys := [key for key, value in used.items() if value]:
+        raise TargetError(f"a cluster that serves your program doesn't support {', '.join(keys)}. Use Cluster instead")
+
+
+def warn_about_faults(ineffective: list[str], location: tuple[str, int]) -> None:
+    """Report the faults that had no effect. Unlike a scenario, a test has its own assertions, so it doesn't fail."""
+    if ineffective:
+        warn_vacuous(f"a fault had no effect: {'; '.join(dict.fromkeys(ineffective))}", location)
+
+
+class FixtureCluster(ClusterMethods):
+    """A cluster whose history lacks some requests. `deletions` reports the variables that the program deleted."""
+
+    _request_s = _value_s = WITHIN_S
+
+    def __init__(
+        self,
+        target: Target,
+        scenario: Scenario,
+        seed: int,
+        deletions: DeletionSource,
+        on_output: OnOutput = lambda _: None,
+    ) -> None:
+        context = RunContext(target, Report(scenario.name, scenario.file, seed), on_output)
+        self._requests = context.requests = PartialHistory(target.now)
+        context.server_groups.has_followers_without_leader = True
+        super().__init__(context, scenario)
+        self._deletions = deletions
+        self._unreported_faults: set[str] = set()
+        self._parser.within_s = max(WITHIN_S, scenario.cluster.default_within_s)
+
+    @property
+    def names(self) -> list[str]:
+        """The names of all servers, including non-members."""
+        return list(self._context.target.names)
+
+    async def _begin(self) -> None:
+        await run_phases.begin(self._context, self._scenario)
+        self._context.default_within_s = self._parser.within_s
+        await self._wait_for_leader()
+
+    async def _run_step(self, step: Step) -> None:
+        target = self._context.target
+        if isinstance(step.action, Verify) and not self._scenario.clients:
+            await self._verify_own_requests(step.action.within_s or self._context.default_within_s)
+            return
+        await super()._run_step(step)
+        if target.reference is not None and self._requests.guaranteed_until < inf:
+            target.reference.end()
+        if isinstance(step.action, ClearFaults) and (down := [name for name in self.names if not target.is_up(name)]):
+            raise TargetError("; ".join(f"{name} failed to start: {target.halted(name)}" for name in down))
+
+    async def _execute(self, verb: str, value: Any, options: dict[str, Any]) -> tuple[str, ...]:
+        is_repair = verb in ("link", "clock") and isinstance(value, dict) and not fault_keys(value)
+        with self._unreported() if is_repair else nullcontext():
+            return await super()._execute(verb, value, options)
+
+    async def _try_step(self, step: dict[str, Any]) -> bool:
+        with self._unreported():  # Generated faults often have no effect.
+            return await super()._try_step(step)
+
+    @contextmanager
+    def _unreported(self) -> Iterator[None]:
+        """Don't report whether the faults of this block have an effect."""
+        context = self._context
+        earlier, reported = set(context.effects.watches), len(context.vacuous)
+        yield
+        self._unreported_faults |= {watch.text for watch in context.effects.watches if watch not in earlier}
+        del context.vacuous[reported:]
+
+    async def _verify_own_requests(self, within_s: float) -> None:
+        """Run the `verify` step, allowing for new values that the program wrote."""
+        paths = self._requests.written_paths()
+        if not paths:
+            raise TargetError("nothing to verify, because no write() was acknowledged")
+        for path in paths:
+            outcome = await self._read(path, within_s)
+            if outcome.kind != OK:
+                raise self._context.violated(f"can't read {path} to verify it: {outcome.reason}")
+        result = check.linearizable(self._requests.without_foreign_values(), check.Map())
+        if result.verdict != check.OK:
+            raise self._context.violated(f"verification failed: {result}")
+
+    async def _finish(self) -> list[str]:
+        """Run the checks that end a test, and return a message for each fault that had no effect. Raises Ended."""
+        context = self._context
+        await context.finish_commands()
+        await expect(context, run_phases.final_conditions(self._scenario), "expect")
+        with suppress(ClusterError):  # A broken server can't report what its faults did.
+            context.effects.finish(context.effects.watches)
+        if not self._scenario.on and self._requests.guaranteed_until == inf:
+            await self._check_requests()
+        unreported = tuple(f"{text}: " for text in self._unreported_faults)
+        messages = context.vacuous if self._scenario.requires_effects else []
+        return [message for message in messages if not message.startswith(unreported)]
+
+    async def _check_requests(self) -> None:
+        """Raise Ended only for a result that the test can't have caused."""
+        for path in self._requests.written_paths():
+            if self._observe().leader() is None or (await self._read(path, _FINAL_READ_S)).kind != OK:
+                break
+        indexes = self._requests.missing_variable_indexes()
+        server = self._entry_point() if indexes else None
+        deletions = self._deletions(server, indexes) if server else Deletions()
+        result = check.linearizable(self._requests.without_newer_versions(deletions), check.Map())
+        if result.verdict == check.VIOLATED:
+            raise self._context.violated(f"the cluster lost a write or served a stale read: {result}")

@@ -1,0 +1,184 @@
+"""Every Python cluster takes the same settings and calls, and its methods have real types."""
+
+import asyncio
+import inspect
+import re
+import subprocess
+import sys
+import urllib.request
+
+import pytest
+
+from raftsim.faults.kinds.links import Cut
+from raftsim.scenario import BadScenario, Cluster, Ended, TargetError
+from raftsim.scenario.cluster_options import OPTIONS
+from raftsim.testing import ClusterError, VacuousTestWarning, VirtualCluster, simulate
+from tests.docs.pages import REPOSITORY
+
+# Each line that ends with `# wrong` must be a type error, and no other.
+PROGRAM = """\
+from typing import assert_type
+from raftsim.scenario import Cluster
+from raftsim.server.requests import Outcome
+from raftsim.testing import RaftsimCluster, TestedCluster, VirtualCluster, simulate
+
+def blocking(cluster: Cluster | RaftsimCluster | TestedCluster) -> None:
+    assert_type(cluster.write("a", "b", via="n1"), Outcome)
+    assert_type(cluster.wait_for_leader(other_than=cluster.kill("leader")), str)
+    cluster.partition(["n1", "n2"], ["n3"])
+    cluster.transfer("n2", within="1s")
+    cluster.transfer("n2", inside="1s")  # wrong
+    cluster.disk("n1", scratch=True)  # wrong
+    cluster.until({"leadr": "one"})  # wrong
+
+async def main(cluster: VirtualCluster) -> None:
+    assert_type(await cluster.write("a", "b"), Outcome)
+    await cluster.transfer("n2", within="1s")
+    await cluster.fault({"crash": "n1"})
+    cluster.hold({"to": "n2"}, as_="held")
+    cluster.until({"leader": "one"})  # wrong
+    await cluster.heal()  # wrong
+
+simulate(main, nodes=5, product="nomad", network={"loss": "1%"})
+simulate(main, node=5)  # wrong
+"""
+
+
+def in_both(body, **settings):
+    """Return the results of a function without waits on a `Cluster` and on a `VirtualCluster`."""
+    cluster = Cluster.simulated(**settings)
+    cluster.wait_for_leader()
+
+    async def main(virtual_cluster):
+        return body(virtual_cluster)
+
+    return body(cluster), simulate(main, require_effects=False, **settings)
+
+
+@pytest.mark.integration
+def test_methods_have_types(tmp_path):
+    pytest.importorskip("mypy")
+    (tmp_path / "calls.py").write_text(PROGRAM, encoding="utf-8")
+    command = [sys.executable, "-m", "mypy", "--strict", f"--cache-dir={tmp_path / 'cache'}", tmp_path / "calls.py"]
+    result = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
+    expected = {f"calls.py:{number}" for number, line in enumerate(PROGRAM.splitlines(), 1) if "# wrong" in line}
+    assert set(re.findall(r"(\w+\.py:\d+): error:", result.stdout)) == expected, result.stdout + result.stderr
+
+
+def test_only_methods_that_let_time_pass_are_awaited():
+    awaited = {name for name, _ in inspect.getmembers(VirtualCluster, inspect.iscoroutinefunction)}
+    assert awaited >= {"write", "value", "verify", "call", "add_peer", "wait_until", "until", "transfer", "fault"}
+    assert awaited.isdisjoint({"kill", "stop", "restart", "partition", "heal", "clear_faults", "inject", "link"})
+    assert not inspect.iscoroutinefunction(Cluster.write)
+
+
+def test_settings_mean_the_same():
+    def describe(cluster):
+        scenario = cluster._scenario
+        has_uuid = cluster.raft_id("n1") != cluster.rpc_address("n1")
+        return len(cluster.names), has_uuid, scenario.cluster.node_settings.autopilot, scenario.network.model.loss
+
+    settings = {"nodes": 11, "raft_protocol": 3, "autopilot": True, "network": {"loss": "1%"}}
+    assert in_both(describe, **settings) == ((11, True, True, 0.01),) * 2
+    assert {"nodes", "servers", "raft_protocol", "autopilot", "product", "network", "machine"} <= OPTIONS
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"nodes": 3, "servers": 3}, "either nodes or servers"),
+        ({"nodes": 3, "cluster": {"nodes": 3}}, "not both"),
+        ({"nodes": 26}, "from 1 to 25"),
+        ({"tier": "agent"}, "doesn't support tier"),
+    ],
+)
+def test_invalid_settings(settings, message):
+    with pytest.raises(ClusterError, match=message):
+        simulate(asyncio.sleep, **settings)
+
+
+@pytest.mark.parametrize(
+    "groups", [[["n1", "n2"], ["n3", "n4", "n5"]], [["n1", "n2"]], [[["n1", "n2"]]], [{"n2", "n1"}]]
+)
+def test_partition_takes_groups_in_any_form(groups):
+    def cuts(cluster):
+        cluster.partition(*groups)
+        (row,) = cluster._context.fault_table.of(Cut)
+        return {frozenset(link) for link in row.fault.targets}
+
+    assert in_both(cuts, nodes=5) == ({frozenset((a, b)) for a in ("n1", "n2") for b in ("n3", "n4", "n5")},) * 2
+
+
+def test_observations_and_keywords():
+    def observe(cluster):
+        assert cluster.status("leader")["role"] == "leader"
+        assert cluster.kill(name=cluster.pause(name=cluster.disk(name="n1", stall=1))) == "n1"
+        assert cluster.crash(servers=["n2", "n3"]) == ("n2", "n3")
+        return cluster.leader, cluster.status("n1"), [status.process for status in cluster.status()]
+
+    assert in_both(observe) == ((None, None, ["dead"] * 3),) * 2
+
+
+def test_errors_share_a_base_class():
+    assert all(issubclass(error, ClusterError) for error in (BadScenario, Ended, TargetError))
+    with pytest.raises(TargetError, match="can only reach simulated servers through simulate"):
+        Cluster.simulated().http_address("n1")
+
+
+def test_requests_avoid_a_leader_without_quorum(tmp_path):
+    cluster = Cluster.simulated(nodes=5)
+    old = cluster.wait_for_leader()
+    assert cluster.write("a", "b").ok
+    cluster.partition([old])
+    assert cluster.value("a") == "b"
+    assert cluster.wait_for_leader() != old
+    assert {cluster.write("a", "c").kind for _ in range(10)} == {"ok"}
+    cluster.save_scenario(tmp_path / "saved.yaml")
+
+
+def test_value_retries():
+    cluster = Cluster.simulated(settings={"leader_wait": "10ms"})
+    assert cluster.value("a") is None  # The first reads are refused, because there's no leader yet.
+
+
+def test_only_links_accept_the_client():
+    async def main(cluster):
+        with pytest.raises(BadScenario, match="unknown server 'client'"):
+            cluster.kill("client")
+
+    simulate(main)
+
+
+def test_fault_without_an_effect_is_reported():
+    async def main(cluster):
+        cluster.kill(cluster.kill("n1"))
+        await cluster.fault({"isolate": "n2"})
+        cluster.link("n2", "n3", delay_s=0.1)
+        cluster.link("n2", "n3")
+
+    with pytest.warns(VacuousTestWarning, match="no effect: crash n1: n1 is not running; link [^;]*0.1s[^;]*$"):
+        simulate(main)
+
+
+@pytest.mark.virtual(product="nomad", raft_protocol=3)
+async def test_virtual_cluster_holds_messages_and_transfers(virtual_cluster):
+    follower = virtual_cluster.pick("follower", as_="next")[0]
+    virtual_cluster.hold({"to": follower}, as_="late")
+    assert (await virtual_cluster.write("a", "b")).ok
+    assert virtual_cluster.status(follower)["last_log_index"] < virtual_cluster.commit_index()
+    virtual_cluster.deliver("late")
+    await virtual_cluster.transfer("next")
+    assert await virtual_cluster.wait_for_leader() == follower
+    virtual_cluster.stop("leader")  # It's synchronous, even though it may wait for a transfer.
+    assert virtual_cluster.status(follower) is None
+
+
+@pytest.mark.live
+@pytest.mark.integration
+def test_live_cluster_has_urls():
+    with Cluster.launch("live", nodes=1) as cluster:
+        assert cluster.address == cluster.environment()["NOMAD_ADDR"] == cluster.http_address("n1")
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(f"{cluster.address}/v1/status/leader", timeout=30) as response:
+            assert cluster.rpc_address("n1") in response.read().decode()
+        assert [status.role for status in cluster.status()] == ["leader"]
