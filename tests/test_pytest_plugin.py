@@ -123,12 +123,12 @@ def test_failure_report_lists_servers_and_events(pytester: pytest.Pytester) -> N
         [
             r"-+ raftsim cluster -+",
             r"n\d  down",
-            r" +\d+\.\d{3}s  kill n\d",
+            r" +\d+\.\d{3}s  crash follower = n\d",
             r" +\d+\.\d{3}s  n\d responds with (unknown|refused): .*",
             r"Full trace: .*test_no_quorum\.jsonl",
             r"n\d  down: .*: Input/output error .*",
-            r" +\d+\.\d{3}s  clock n\d rate=1.5 jump_s=0",
-            r" +\d+\.\d{3}s  disk n\d fail=sync",
+            r" +\d+\.\d{3}s  clock \{node: follower, rate: 1.5\} = n\d",
+            r" +\d+\.\d{3}s  disk \{node: leader, fail: sync\} = n\d",
             r" +\d+\.\d{3}s  n\d is the leader in term \d+",
         ]
     )
@@ -225,9 +225,9 @@ def test_invalid_marker_is_an_error(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(INVALID_MARKERS)
     result = pytester.runpytest_subprocess(*OPTIONS)
     result.assert_outcomes(errors=5)
-    names = "*autopilot, in_process, machine, nodes, raft_protocol, reuse"
-    values = "*nodes*1 to 25*raft_protocol*2 or 3"
-    result.stdout.fnmatch_lines([names, names, values, values, values])
+    names = "E *only accepts*autopilot*in_process*nodes*raft_protocol*reuse*"
+    values = ["E *nodes=0*1 to 25*", "E *nodes='3'*an integer*", "E *raft_protocol=1*between 2 and 3*"]
+    result.stdout.fnmatch_lines([names, names, *values])
 
 
 def test_run_without_the_fixture_imports_nothing(pytester: pytest.Pytester) -> None:

@@ -80,7 +80,8 @@ def _cluster_settings(options: dict[str, Any], on: str, *, in_process: bool) -> 
         head = head_of(options)
         live_scenario(head, "")
     except ClusterError as error:
-        raise pytest.UsageError(f"the raftsim marker is invalid: {error}") from None
+        arguments = ", ".join(f"{key}={value!r}" for key, value in options.items())
+        raise pytest.UsageError(f"invalid marker raftsim({arguments}): {error}") from None
     if not on:
         return head, ""
     if "machine" in head or in_process:

@@ -11,14 +11,15 @@ from raftsim.base.vacuous_warning import warn_vacuous
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.scenario.cluster_methods import ClusterMethods
 from raftsim.scenario.fault_shorthand import fault_keys
+from raftsim.scenario.language.argument_types import Duration, Servers
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Target, TargetError
 from raftsim.scenario.steps import run_phases
 from raftsim.scenario.steps.basic_actions import expect
 from raftsim.scenario.steps.final_checks import Verify
 from raftsim.scenario.steps.inject_and_repair import ClearFaults
-from raftsim.scenario.steps.run_context import OnOutput, RunContext
-from raftsim.scenario.steps.run_report import Report
+from raftsim.scenario.steps.run_context import Ended, OnOutput, RunContext
+from raftsim.scenario.steps.run_report import LIVENESS, Report
 from raftsim.server.requests import OK
 from raftsim.testing.deletions import Deletions, DeletionSource
 from raftsim.testing.partial_history import PartialHistory
@@ -83,6 +84,17 @@ class FixtureCluster(ClusterMethods):
             target.reference.end()
         if isinstance(step.action, ClearFaults) and (down := [name for name in self.names if not target.is_up(name)]):
             raise TargetError("; ".join(f"{name} failed to start: {target.halted(name)}" for name in down))
+
+    async def _wait_for_leader(self, other_than: Servers = "", within: Duration | None = None) -> str:
+        """Word a timeout for a test, which has no `until` step that the message could point to."""
+        try:
+            return await super()._wait_for_leader(other_than, within)
+        except Ended as end:
+            if end.failed_check != LIVENESS:
+                raise
+            limit = self._context.limit(self._seconds(within, self._context.default_within_s))
+            problem = f"there is no leader{f' other than {other_than}' if other_than else ''} after {limit}"
+            raise self._context.violated(problem, LIVENESS, advice=self._context.advisor().on_quorum()) from None
 
     async def _execute(self, verb: str, value: Any, options: dict[str, Any]) -> tuple[str, ...]:
         is_repair = verb in ("link", "clock") and isinstance(value, dict) and not fault_keys(value)

@@ -12,7 +12,7 @@ def test_second_isolation_loses_quorum_in_virtual_time():
     async def main(cluster):
         first = cluster.isolate("leader")
         second = cluster.isolate(await cluster.wait_for_leader(other_than=first))
-        with pytest.raises(ClusterError, match=r"leader: one.* timed out"):
+        with pytest.raises(ClusterError, match="no leader"):
             await cluster.wait_for_leader(other_than=second)
         cluster.heal()
         await cluster.wait_for_leader()
@@ -24,7 +24,7 @@ def test_second_isolation_loses_quorum_in_virtual_time():
 def test_second_isolation_loses_quorum_on_live_servers(raftsim_cluster):
     first = raftsim_cluster.isolate(raftsim_cluster.leader)
     second = raftsim_cluster.isolate(raftsim_cluster.wait_for_leader(other_than=first))
-    with pytest.raises(ClusterError, match=r"leader: one.* timed out"):
+    with pytest.raises(ClusterError, match="no leader"):
         raftsim_cluster.wait_for_leader(other_than=second, timeout_s=4)
 
 

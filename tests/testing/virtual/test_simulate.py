@@ -64,7 +64,7 @@ def test_wait_for_leader_ignores_a_leader_without_quorum(fault: str) -> None:
         old = getattr(cluster, fault)("leader")
         assert await cluster.wait_for_leader() != old
         cluster.kill("leader")
-        with pytest.raises(ClusterError, match="timed out after 5 s"):
+        with pytest.raises(ClusterError, match="there is no leader after 5 s"):
             await cluster.wait_for_leader(timeout_s=5)
 
     simulate(main)
@@ -154,7 +154,7 @@ def test_usage_errors_have_short_messages() -> None:
         with pytest.raises(ClusterError, match="no leader yet"):
             _ = cluster.address
         cluster.kill("follower")
-        with pytest.raises(ClusterError, match="timed out after 3 s"):
+        with pytest.raises(ClusterError, match="there is no leader after 3 s"):
             await cluster.wait_for_leader(timeout_s=3)
 
     simulate(main)
