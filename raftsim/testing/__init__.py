@@ -6,7 +6,7 @@
 - `ClusterStateMachine` is a base class for stateful property tests.
 
 Both fixtures get their methods from `scenario/cluster_methods.py`, as `Cluster` does. `fixture_cluster.py` adds their
-checks of the history in `partial_history.py`, with the help of `deletions.py`.
+checks of the history in `partial_history.py`, with the help of `scenario/model/deletions.py`.
 
 A property test's cluster is in `tested_cluster.py`, and `examples.py` ties it to a Hypothesis example. The `evidence`
 modules report what a pass proved, and `unused_names.py` finds settings that have no effect.

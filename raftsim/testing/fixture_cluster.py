@@ -12,6 +12,7 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.scenario.cluster_methods import ClusterMethods
 from raftsim.scenario.fault_shorthand import fault_keys
 from raftsim.scenario.language.argument_types import Duration, Servers
+from raftsim.scenario.model.deletions import Deletions, DeletionSource
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Target, TargetError
 from raftsim.scenario.steps import run_phases
@@ -21,7 +22,6 @@ from raftsim.scenario.steps.inject_and_repair import ClearFaults
 from raftsim.scenario.steps.run_context import Ended, OnOutput, RunContext
 from raftsim.scenario.steps.run_report import LIVENESS, Report
 from raftsim.server.requests import OK
-from raftsim.testing.deletions import Deletions, DeletionSource
 from raftsim.testing.partial_history import PartialHistory
 
 WITHIN_S: Final = 20.0  # An election takes a fraction of a second, but it can take much longer on a busy machine.

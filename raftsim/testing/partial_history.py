@@ -9,10 +9,10 @@ from collections.abc import Callable
 from math import inf
 
 from raftsim.check import Operation
+from raftsim.scenario.model.deletions import Deletions
 from raftsim.scenario.model.request_history import RequestHistory
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest
-from raftsim.testing.deletions import Deletions
 
 
 class PartialHistory(RequestHistory):

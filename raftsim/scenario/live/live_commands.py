@@ -7,6 +7,8 @@ from pathlib import Path
 from raftsim.base.supervised_command import CommandSpec, SupervisedCommand
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.products.registry import ADDRESS_VARIABLES
+from raftsim.scenario.live.live_deletions import streamed_deletions
+from raftsim.scenario.model.deletions import Deletions
 from raftsim.scenario.model.target import TargetError
 
 
@@ -38,6 +40,9 @@ class LiveCommands:
             raise TargetError(f"can't start a command: {error.strerror}") from None
         self._started = [*(other for other in self._started if other.result() is None), command]
         return command
+
+    def deletions(self, server: str, indexes: range) -> Deletions:
+        return streamed_deletions(f"http://{self._cluster.nodes[server].plan.http_address}", indexes)
 
     def close(self) -> None:
         """Stop the commands that are still running."""

@@ -10,6 +10,7 @@ from raftsim.faults.fault import EffectCount
 from raftsim.faults.table import FaultTable
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.scenario.model.client_group import ClientGroup
+from raftsim.scenario.model.deletions import Deletions
 from raftsim.scenario.model.meter import Meter
 from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.snapshot_loads import SnapshotLoads
@@ -174,6 +175,9 @@ class ProductFaults(Protocol):
 class Commands(Protocol):
     def environment(self, server: str | None) -> dict[str, str]:
         """Return the environment of a command that talks to this server, or to any suitable one."""
+
+    def deletions(self, server: str, indexes: range) -> Deletions:
+        """Return what one of raftsim's servers remembers of the deletions at these indexes."""
 
     def start(self, arguments: Sequence[str], environment: dict[str, str], timeout_s: float) -> SupervisedCommand:
         """Start a command, which the target stops when it's closed."""

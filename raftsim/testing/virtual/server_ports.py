@@ -13,6 +13,7 @@ from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire.cluster_key import NO_KEY
 from raftsim.network.wire.handshake import Hello
 from raftsim.raft.errors import ProtocolViolation
+from raftsim.scenario.model.deletions import Deletions, buffered_deletions
 from raftsim.scenario.simulated.agent_telemetry import AgentTelemetry
 from raftsim.scenario.simulated.sim_agent import NO_PEERS, Inputs, Serving, SimAcl, SimAgent
 from raftsim.server.change_events import Events
@@ -21,7 +22,6 @@ from raftsim.server.peer_messages import PeerInfo
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
-from raftsim.testing.deletions import Deletions, buffered_deletions
 from raftsim.trace.events import CRASH, FAULT, RUNTIME_EVENTS, SERVER_EVENTS, START, Event
 from raftsim.virtual.event_loop import VirtualLoop
 

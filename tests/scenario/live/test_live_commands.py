@@ -87,10 +87,10 @@ def test_verify_allows_for_a_commands_writes():
     lines = []
     with Cluster.launch("live", nodes=1, slack=SLACK, on_output=lines.append) as cluster:
         cluster.wait_for_leader()
-        for path in ("kept", "changed", "again"):
+        for path in ("kept", "changed", "deleted", "again"):
             cluster.put(f"{path}=old")
             cluster.put(f"{path}=new")
-        cluster.exec(f"{RAFTSIM} var put -force changed value=other")
+        cluster.exec(f"{RAFTSIM} var put -force changed value=other; {RAFTSIM} var purge deleted")
         cluster.verify()
         assert "changed isn't checked, because a command changed it" in [line.text for line in lines]
         cluster.exec(f"{RAFTSIM} var put -force again value=old")
