@@ -81,6 +81,14 @@ class EvidenceRecorder:
     def _add_request(self, name: str, result: str, reason: str) -> None:
         self.evidence.actions[self._named(REQUEST, name)].add(result, reason)
 
+    def add_clients_request(self, name: str, ticket: Ticket) -> None:
+        """Count a request of the test's own client, which may overlap with a generated step."""
+        self._unawaited.append((Action(self.source, REQUEST, f"the client's {name}"), ticket))
+
+    def add_step(self, name: str, problem: str) -> None:
+        """Count a step, which had no effect if there's a `problem`."""
+        self.evidence.actions[self._named(STEP, name)].add(NO_EFFECT if problem else OK, problem)
+
     def require_check(self, source: str, name: str, reason: str) -> None:
         """Count a check as skipped for `reason`, unless `add_check` follows."""
         self._required_checks[Action(source, CHECK, name)] = reason

@@ -3,7 +3,7 @@
 import sys
 from collections import defaultdict
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from typing import Final
 
@@ -19,6 +19,7 @@ class Totals:
         self.tiers: set[str] = set()  # in which those properties ran
         self.evidence: defaultdict[str, Evidence] = defaultdict(Evidence)  # by class name, or "" for `@given`
         self.failed: set[str] = set()  # A test may expect the failure, and shrinking skews the counts.
+        self.cleanup = ExitStack()  # for steps that a test runs without Hypothesis, which may never reach `teardown`
 
 
 _current: Final[ContextVar[Totals | None]] = ContextVar("totals", default=None)
@@ -57,7 +58,8 @@ def collecting(location: Location | None = None) -> Iterator[Totals]:
     outer, totals = _current.get(), Totals()
     token = _current.set(totals)
     try:
-        yield totals
+        with totals.cleanup:
+            yield totals
     finally:
         _current.reset(token)
     for name, evidence in totals.evidence.items():

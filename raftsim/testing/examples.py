@@ -7,6 +7,7 @@ import random
 import sys
 from functools import partial
 from textwrap import indent
+from threading import get_ident
 from typing import Final, TypedDict
 
 from hypothesis import event, note
@@ -92,7 +93,7 @@ def start_example(
         del keys["previous_machine"]
     events = EventCounts()
     random_state = random.getstate()
-    cluster = cluster_class._simulated(choices["seed"], _show_line, keys, [events])
+    cluster = cluster_class._simulated(choices["seed"], _Output(), keys, [events])
     random.setstate(random_state)  # The agent tier seeds the global generator, which a strategy must not change.
     cluster._is_generated = is_generated  # A mutant's copy of the package would import its own steps.
     cluster._recorder.evidence.events = events.counts
@@ -102,6 +103,8 @@ def start_example(
             cluster._recorder.note_truth_values()
         else:
             evidence_totals.add_example(test_name, Evidence(notes={"end": lost_feature("nothing is counted")}))
+    elif totals := evidence_totals.current():
+        totals.cleanup.callback(cluster._end_program)
     return cluster
 
 
@@ -113,12 +116,22 @@ def show(text: str) -> None:
         sys.stdout.write(f"{text}\n")
 
 
-def _show_line(line: Line) -> None:
-    show(indent(f"{line.time_s:8.3f}s  {line.text}", "#"))  # The printed steps must remain valid Python.
+class _Output:
+    """Shows a cluster's lines. Only the test's own thread is in the example, so it also shows the other threads'."""
+
+    def __init__(self) -> None:
+        self._thread_id = get_ident()
+        self._lines: list[str] = []
+
+    def __call__(self, line: Line) -> None:
+        self._lines.append(indent(f"{line.time_s:8.3f}s  {line.text}", "#"))  # The printed steps must remain Python.
+        while self._lines and get_ident() == self._thread_id:
+            show(self._lines.pop(0))
 
 
 def _end_example(cluster: TestedCluster, test_name: str, outer_error: BaseException | None) -> None:
     try:
+        cluster._end_program()
         if sys.exception() is outer_error:
             cluster._check_state_machine()  # A test that uses the `clusters` strategy may never call `verify`.
     finally:

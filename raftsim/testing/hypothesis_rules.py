@@ -4,8 +4,7 @@ Each function does without a private name that this version of Hypothesis lacks,
 """
 
 from collections.abc import Callable
-from contextlib import AbstractContextManager
-from functools import wraps
+from functools import partial, wraps
 from inspect import getmembers_static
 from typing import Any, Final
 
@@ -13,7 +12,7 @@ from hypothesis import stateful
 from hypothesis.stateful import RuleBasedStateMachine
 
 Function = Callable[..., Any]
-Around = Callable[[Any, Function], AbstractContextManager[None]]
+Around = Callable[[Any, Function, Callable[[], Any]], Any]
 
 _IS_OBSERVED: Final = "_raftsim_is_observed"
 # The attributes that Hypothesis's decorators set
@@ -54,7 +53,7 @@ def _rules_and_invariants(machine: Any) -> list[Any]:
 
 
 def observe_rules(machine: RuleBasedStateMachine, around: Around) -> bool:
-    """Run each rule and invariant inside `around(machine, function)`, and return whether that's possible.
+    """Run each rule and invariant through `around(machine, function, call)`, and return whether that's possible.
 
     Classes and instances share their rules.
     """
@@ -71,8 +70,7 @@ def observe_rules(machine: RuleBasedStateMachine, around: Around) -> bool:
 def _observed(function: Function, around: Around, *, has_target: bool) -> Function:
     @wraps(function)
     def run(machine: RuleBasedStateMachine, /, **arguments: Any) -> Any:
-        with around(machine, function):
-            result = function(machine, **arguments)
+        result = around(machine, function, partial(function, machine, **arguments))
         # Hypothesis rejects an unused result, but a rule may end with `return self.cluster.pause("leader")`.
         return None if isinstance(result, str | tuple) and not has_target else result
 

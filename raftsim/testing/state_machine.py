@@ -1,13 +1,20 @@
 """A base class for stateful property tests, which saves each failure as a scenario."""
 
+import asyncio
 import sys
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
-from functools import lru_cache
-from inspect import iscoroutinefunction, isfunction, isgeneratorfunction
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import closing
+from functools import lru_cache, partial
+from inspect import (
+    getmembers_static,
+    isasyncgenfunction,
+    iscoroutine,
+    isfunction,
+    isgeneratorfunction,
+)
 from itertools import compress
 from pathlib import Path
-from typing import TYPE_CHECKING, ClassVar, Final, Unpack
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Unpack
 
 from hypothesis import Phase, settings
 from hypothesis import strategies as st
@@ -40,6 +47,7 @@ from raftsim.testing.hypothesis_rules import (
     LaterInitializers,
     declared_initializers,
     declared_rules,
+    is_called_by_hypothesis,
     observe_rules,
     rule_functions,
 )
@@ -56,7 +64,7 @@ from raftsim.testing.replica_invariants import require_not_false, watch_replicas
 from raftsim.testing.saved_failure import SAVED_FAILURE, replay_hint, shrink_in_place, violated_invariant
 from raftsim.testing.storms import KEYS, PREFIX, StormScope, generate_storm
 from raftsim.testing.strategies import fault_steps, membership_changes
-from raftsim.testing.tested_cluster import Step, TestedCluster
+from raftsim.testing.tested_cluster import NOT_IN_SCENARIOS, Step, TestedCluster
 from raftsim.testing.unmarked_invariants import unmarked_invariants
 from raftsim.testing.unused_names import unused_names
 from raftsim.testing.varied_setup import can_vary, varied_head
@@ -193,9 +201,12 @@ class ClusterStateMachine(RuleBasedStateMachine):
         self._storm_step_count = 0
         self._session: int | None = None
         self._outer_error = sys.exception()  # The test itself may be running in an `except` block.
-        self._observes_rules = observe_rules(self, _running)
+        self._observes_rules = observe_rules(self, _run_rule)
         if self._observes_rules:
             self._later_initializers = LaterInitializers(self, "start_cluster")
+        if not in_example():
+            for name, _ in getmembers_static(type(self), is_called_by_hypothesis):
+                setattr(self, name, partial(_run_printed_step, self, getattr(self, name)))
         self._inherited_attributes = set(vars(self)) - own_attributes
 
     def cluster_for(
@@ -245,7 +256,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
         if _is_plain(type(self)) and self._has_built_in("write_variable") and self._has_built_in("read_variable"):
             self._session = open_session(cluster)
         with cluster._recorder.attributing_to("set_up"):
-            self.set_up()
+            _completed(self, self.set_up)
 
     @precondition(lambda self: self._first_calls is not None)
     @invariant()  # Unlike a rule, this follows every `@initialize` rule, and doesn't use up a step.
@@ -314,10 +325,10 @@ class ClusterStateMachine(RuleBasedStateMachine):
         names = self.cluster.names
         self.cluster.attempt(request, via=names[server % len(names)], within="1s")
 
-    def set_up(self) -> None:
+    def set_up(self) -> Awaitable[None] | None:
         """Override this to prepare an example. The cluster has a leader, and no rule has run yet."""
 
-    def check_final_state(self) -> bool | None:
+    def check_final_state(self) -> Awaitable[bool | None] | bool | None:
         """Override this to check the cluster once it has been repaired and has converged. Returning False fails."""
 
     def teardown(self) -> None:
@@ -325,19 +336,11 @@ class ClusterStateMachine(RuleBasedStateMachine):
         if not hasattr(self, "cluster"):
             return
         try:
-            if sys.exception() is self._outer_error:
-                self.cluster._recorder.source = BUILT_IN
-                self.cluster.repair()
-                if self._rollout is not None:
-                    self._rollout.end_example()
-                with self.cluster._recorder.attributing_to("check_final_state"):
-                    require_not_false("check_final_state", self.check_final_state())
-                # The step is impossible if no command was acknowledged.
-                self._coverage.add_example(is_idle=not self.cluster.try_step({"verify": True}))
-                self.cluster.check_expectations()
-                self.cluster._recorder.add_check(*_FINAL_CHECKS)
-                if in_example():
-                    record_events(self.cluster._recorder.total())
+            try:
+                if sys.exception() is self._outer_error:
+                    self._run_final_checks()
+            finally:
+                self.cluster._end_program()
         finally:
             error = sys.exception()
             if error is not self._outer_error and is_failure(error):
@@ -346,8 +349,26 @@ class ClusterStateMachine(RuleBasedStateMachine):
             if not in_example():
                 self.cluster.close()
 
+    def _run_final_checks(self) -> None:
+        self.cluster._recorder.source = BUILT_IN
+        self.cluster.repair()
+        if self._rollout is not None:
+            self._rollout.end_example()
+        with self.cluster._recorder.attributing_to("check_final_state"):
+            require_not_false("check_final_state", _completed(self, self.check_final_state))
+        # The step is impossible if no command was acknowledged.
+        self._coverage.add_example(is_idle=not self.cluster.try_step({"verify": True}))
+        self.cluster.check_expectations()
+        self.cluster._recorder.add_check(*_FINAL_CHECKS)
+        if in_example():
+            record_events(self.cluster._recorder.total())
+
     def _save(self, violated: str = "") -> None:
         """Save this example. Hypothesis runs the smallest one last, so it replaces the others."""
+        if self.cluster._program is not None:
+            show(f"# No scenario was saved, because {NOT_IN_SCENARIOS}.")
+            show("# To replay this example, rerun the test or paste the steps above.")
+            return
         path = Path(self.failure_directory) / f"{type(self).__name__}.yaml"
         hint = replay_hint(path, self.cluster.seed, self.mutant)
         assert self.cluster._recording is not None
@@ -444,9 +465,9 @@ def _ignored_settings(test: type[ClusterStateMachine]) -> tuple[str, ...]:
 
 def _skipped_hooks(test: type[ClusterStateMachine]) -> list[str]:
     return [
-        f"{hook.__name__} never runs, because it's a coroutine or a generator"
+        f"{hook.__name__} never runs, because it's a generator"
         for hook in (test.set_up, test.check_final_state)
-        if iscoroutinefunction(hook) or isgeneratorfunction(hook)
+        if isasyncgenfunction(hook) or isgeneratorfunction(hook)
     ]
 
 
@@ -461,18 +482,42 @@ def _is_users(function: Function) -> bool:
     return function.__module__ != __name__
 
 
-@contextmanager
-def _running(test: object, function: Function) -> Iterator[None]:
-    """Attribute the block's requests and faults to a rule. A mixin's rule may also run in other tests."""
+def _run_rule(test: object, function: Function, call: Callable[[], object]) -> object:
+    """Run a rule, and attribute its requests and faults to it. A mixin's rule may also run in other tests."""
     if not isinstance(test, ClusterStateMachine) or not test._observes_rules:
-        yield
-        return
+        return call()
     test._later_initializers.note_start(function)
     if not hasattr(test, "cluster"):
-        yield
-        return
+        return call()
     recorder, name = test.cluster._recorder, function.__name__
     if name in recorder.evidence.rule_runs:
         recorder.evidence.rule_runs[name] += 1
     with recorder.attributing_to(name if _is_users(function) else BUILT_IN):
-        yield
+        return _completed(test, call)
+
+
+def _completed(test: ClusterStateMachine, function: Function, /, *args: object, **arguments: object) -> Any:
+    """Call a rule or a hook, and run it in virtual time if it's async, unless another coroutine will await it."""
+    result = function(*args, **arguments)
+    if not iscoroutine(result) or _is_loop_running():
+        return result
+    with closing(result):  # Python warns about a coroutine that couldn't start.
+        return test.cluster._started_program().run(result)
+
+
+def _is_loop_running() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
+
+
+def _run_printed_step(test: ClusterStateMachine, rule: Function, /, *args: object, **arguments: object) -> object:
+    """Run a rule as the steps that Hypothesis prints call it, which is without `await` or a guaranteed `teardown`."""
+    try:
+        return _completed(test, rule, *args, **arguments)
+    except BaseException:
+        if hasattr(test, "cluster") and test.cluster._program is not None and not _is_loop_running():
+            test.cluster._end_program()
+        raise

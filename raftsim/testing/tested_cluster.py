@@ -1,11 +1,15 @@
 """The simulated cluster that a property test receives."""
 
-from collections.abc import Callable, Iterable
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from math import ceil
-from typing import Any, Final
+from os import PathLike
+from typing import TYPE_CHECKING, Any, Final
 
 from raftsim.faults.kinds.links import ClogLinks
 from raftsim.faults.table import ActiveFault, Repair
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.replicated.calls import Call
 from raftsim.scenario import Cluster
 from raftsim.scenario.language.argument_types import Duration
@@ -22,9 +26,13 @@ from raftsim.storm.fault_menu import DRAWN_FAMILIES
 from raftsim.testing.evidence import BUILT_IN
 from raftsim.testing.evidence_recorder import EvidenceRecorder
 
+if TYPE_CHECKING:
+    from raftsim.testing.virtual.example_program import ExampleProgram
+
 Step = dict[str, Any]  # the same format as in a scenario file
 
 CLEAR_ALL_BUT_SLOW: Final[Step] = {"clear_faults": {"except": "slow"}}
+NOT_IN_SCENARIOS: Final = "your client can reach the servers, and a scenario can't repeat its requests"
 _KEEP_STORM_FAULTS: Final = ("attempt", "run")
 
 
@@ -40,6 +48,8 @@ class TestedCluster(Cluster):
         self._in_storm = False
         self._before_request: Callable[[bytes | tuple[Any, ...]], None] = lambda _: None
         self._is_generated: Callable[[Step], bool] = lambda _: False
+        self._program: ExampleProgram | None = None
+        self._has_ended = False
         self._recorder = EvidenceRecorder(context)
         for condition in scenario.expect:
             self._recorder.require_check("expect", condition.text, "call check_expectations() at the end of the test")
@@ -52,6 +62,72 @@ class TestedCluster(Cluster):
         """Clear all faults except `slow`, and wait for the servers to converge."""
         self.clear_faults({"except": "slow"})
         await self._converge()
+
+    @property
+    def address(self) -> str:
+        """The URL of the leader's HTTP API. Raises ClusterError if there's no leader."""
+        return self.http_address("leader")
+
+    def http_address(self, name: str) -> str:
+        """Return the URL of a server's HTTP API. The rest of the example runs in virtual time."""
+        return self._started_program().ports.url(self._one(name))
+
+    def rpc_address(self, name: str) -> str:
+        """Return a server's address in the Raft configuration. The rest of the example runs in virtual time."""
+        self._started_program()
+        return self._context.target.address(self._one(name))
+
+    def _one(self, name: str) -> str:
+        if (chosen := self.leader if name == "leader" else name) not in self.names:
+            raise ClusterError(f"the cluster currently has no {name}")
+        return chosen
+
+    @contextmanager
+    def injecting(self, steps: Iterable[Step]) -> Iterator[None]:
+        """Run the steps in order, as `fault` does, while the block's client is in the middle of its requests.
+
+        Their faults end with the block, or 10 seconds after the last step. Steps that aren't due by then are skipped.
+        """
+        program, steps = self._started_program(), list(steps)
+        from raftsim.testing.virtual.concurrent_faults import ConcurrentFaults  # noqa: PLC0415 - imports aiohttp
+
+        faults = ConcurrentFaults(program, self._context, self.try_step)
+        try:
+            with faults.running(steps):
+                yield
+        finally:
+            self._context.say("injecting  done")
+        if steps:
+            self._recorder.add_step("injecting", "" if faults.count else "the block ended before any step could run")
+
+    def save_scenario(self, path: str | PathLike[str], comment: str = "") -> None:
+        """Write the steps and requests so far to a scenario file. Raises ValueError if a file can't express the run."""
+        if self._program is not None:
+            raise ValueError(NOT_IN_SCENARIOS)
+        super().save_scenario(path, comment)
+
+    def _started_program(self) -> ExampleProgram:
+        if self._has_ended:
+            raise ClusterError("this cluster's example has ended, so a program can't reach its servers")
+        if self._program is None:
+            real_now_s = time.monotonic()
+            from raftsim.testing.virtual.example_program import ExampleProgram  # noqa: PLC0415 - imports aiohttp
+
+            self._program = ExampleProgram(self._context, self._recorder, real_now_s, acl=self._scenario.cluster.acl)
+        return self._program
+
+    def _end_program(self) -> None:
+        """Return to real time. Raises the error that stopped the program, if one did."""
+        self._has_ended = True
+        if self._program is not None:
+            self._program.close()
+
+    def close(self) -> None:
+        """End the example, and return the process to real time."""
+        try:
+            self._end_program()
+        finally:
+            super().close()
 
     def check_expectations(self) -> None:
         """Check the conditions in `expect`. Unlike `finish`, this allows faults that had no effect in this example."""

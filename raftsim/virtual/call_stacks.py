@@ -12,6 +12,8 @@ from typing import Any, Final
 _DEBUGGER_FILES: Final = ("bdb.py", "pydevd")
 _TYPED_CODE: Final = ("<stdin>", "<string>")  # filenames of expressions that are evaluated at a breakpoint
 _OWN_PACKAGES: Final = ("raftsim.virtual", "raftsim.testing.virtual")
+TEST_RUNNERS: Final = ("hypothesis.", "_pytest.", "pluggy.", "pytest_timeout")  # prefixes of module names
+_TEST_CALLERS: Final = frozenset({"hypothesis.core", "hypothesis.stateful", "_pytest.python", "_pytest.unittest"})
 _HIDDEN_MODULES: Final = ("raftsim.", "asyncio.base_events", "asyncio.events")
 
 
@@ -21,10 +23,25 @@ def call_program[T](function: Callable[[], T]) -> T:
 
 
 def _program_frames(frame: FrameType | None) -> Iterator[FrameType]:
-    """Yield `frame` and its callers within the program."""
-    while frame is not None and frame.f_code is not call_program.__code__:
+    """Yield `frame` and its callers within the program. A test's own thread has no `call_program` below it."""
+    while frame is not None and frame.f_code is not call_program.__code__ and not _is_calling_test(frame):
         yield frame
         frame = frame.f_back
+
+
+def _is_calling_test(frame: FrameType) -> bool:
+    return frame.f_globals.get("__name__") in _TEST_CALLERS
+
+
+def is_called_from(modules: tuple[str, ...]) -> bool:
+    """Return whether the innermost caller outside the standard library has one of these prefixes in its module name."""
+    frame = inspect.currentframe()
+    while frame is not None:
+        name = str(frame.f_globals.get("__name__"))
+        if name.partition(".")[0] not in sys.stdlib_module_names and not name.startswith(_OWN_PACKAGES[0]):
+            return name.startswith(modules)
+        frame = frame.f_back
+    return False
 
 
 def thread_frames(thread_id: int) -> list[FrameType]:

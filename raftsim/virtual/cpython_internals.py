@@ -25,6 +25,7 @@ from functools import cache
 from heapq import heappop, heappush
 from itertools import count
 from math import inf
+from selectors import BaseSelector
 from typing import Any, Final
 
 CHECKED_VERSIONS: Final = ("3.15",)
@@ -131,6 +132,24 @@ def open_transports(loop: Any) -> list[asyncio.Transport]:
 def pending_timers(loop: Any) -> list[tuple[Callable[..., object], tuple[object, ...]]]:
     """Return the callback and arguments of each timer that hasn't fired or been canceled, starting with the next."""
     return [(timer._callback, timer._args) for timer in sorted(loop._scheduled) if not timer.cancelled()]
+
+
+@contextmanager
+def loop_converted(loop: Any, cls: type, selector: BaseSelector, convert: Callable[[float], float]) -> Iterator[None]:
+    """Give a running selector loop another class and selector. `convert` must keep the order of the timers' times."""
+    old_class, old_selector, old_task_factory = type(loop), loop._selector, loop.get_task_factory()
+    loop.__class__, loop._selector = cls, selector
+    for timer in loop._scheduled:
+        timer._when = convert(timer._when)
+    try:
+        yield
+    finally:
+        loop.__class__ = old_class
+        loop.set_task_factory(old_task_factory)
+        if loop.is_closed():
+            old_selector.close()
+        else:
+            loop._selector = old_selector
 
 
 def unbind_from_closed_loop(primitive: Any) -> None:

@@ -2,18 +2,23 @@
 
 import asyncio
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, ProcessPoolExecutor
+from contextlib import contextmanager
 from contextvars import Context
-from typing import Any, NoReturn, Protocol, Self
+from math import ceil
+from typing import Any, Final, NoReturn, Protocol, Self
 
 from raftsim.virtual.actions import watch_timer
 from raftsim.virtual.call_stacks import is_asyncio_calling
+from raftsim.virtual.cpython_internals import loop_converted
 from raftsim.virtual.failure import Failure, Stop
-from raftsim.virtual.isolation import is_simulated, note_outside_thread, outside_simulation, simulated
+from raftsim.virtual.isolation import is_simulated, note_outside_thread, outside_simulation, refusal, simulated
 from raftsim.virtual.socket_selectors import Ready, Selector
 from raftsim.virtual.sockets import Network
 from raftsim.virtual.timeline import Seconds, Timeline
+
+_LONGEST_TIMER_S: Final = 1e9  # A timer may be infinite.
 
 
 class TimeSource(Protocol):
@@ -106,6 +111,35 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         timeline: Timeline | None = None,
         program_clock: Callable[[], float] | None = None,
     ) -> None:
+        self._join(simulation, network, failure, wait, timeline, program_clock)
+        super().__init__(self.alarm)
+        self.set_task_factory(self._make_task)
+
+    @classmethod
+    @contextmanager
+    def adopting(cls, loop: Any, real_now_s: float, *arguments: Any) -> Iterator[None]:
+        """Turn a running standard loop into a virtual one during the block. `arguments` are the constructor's.
+
+        The pending timers are rounded up to whole seconds from `real_now_s`, because real time varies between runs.
+        """
+        is_standard = type(loop) is asyncio.SelectorEventLoop
+        if not is_standard:
+            raise refusal("this event loop", "it would run in real time. Use asyncio's selector event loop instead.")
+        cls._join(loop, *arguments)
+        now = loop._simulation.now
+        with loop_converted(loop, cls, loop.alarm, lambda when: now + ceil(min(when - real_now_s, _LONGEST_TIMER_S))):
+            loop.set_task_factory(loop._make_task)
+            yield
+
+    def _join(
+        self,
+        simulation: TimeSource,
+        network: Network,
+        failure: Failure,
+        wait: Callable[[float | None], None],
+        timeline: Timeline | None,
+        program_clock: Callable[[], float] | None,
+    ) -> None:
         self._timeline = timeline
         self._program_clock = program_clock
         self._failure = failure
@@ -113,8 +147,6 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         self._simulation = simulation
         self._network = network
         self._sequence = 0  # counts futures, tasks, and timers
-        super().__init__(self.alarm)
-        self.set_task_factory(self._make_task)
 
     def is_in_same_run(self, other: asyncio.AbstractEventLoop) -> bool:
         return isinstance(other, VirtualLoop) and other._simulation is self._simulation

@@ -17,15 +17,17 @@ class ForcedUnwinding:
     def __init__(self) -> None:
         self._stops = 0
         self._previous_frames: list[FrameType] = []
+        self._trace_function = sys.gettrace()
 
     def run(self, step: Callable[[], None]) -> None:
         """Run one step of the program, and restore any trace function that this class replaces during the step."""
-        trace_function = sys.gettrace()
+        if self._stops <= _STOPS_TOLERATED:
+            self._trace_function = sys.gettrace()
         try:
             next(_with_own_exception_state(step))
         finally:
             if self._stops > _STOPS_TOLERATED:
-                sys.settrace(trace_function)
+                sys.settrace(self._trace_function)
             self._stops, self._previous_frames = 0, []
 
     def note_stop(self) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from raftsim.virtual.call_stacks import is_debugger_calling
+from raftsim.virtual.call_stacks import is_called_from, is_debugger_calling
 
 _PROCESS: Final = "another process would run in real time. Start it before simulate(), or mock it in the test."
 _SOCKET: Final = (
@@ -40,7 +40,20 @@ class SimulationWarning(RuntimeWarning):
 
 def is_simulated() -> bool:
     """Return whether the current thread is running code that belongs to a simulation."""
-    return getattr(_this_thread, "simulated", False) and not is_debugger_calling()
+    if not getattr(_this_thread, "simulated", False) or is_debugger_calling():
+        return False
+    exempt = getattr(_this_thread, "real_time_modules", ())
+    return not (exempt and is_called_from(exempt))
+
+
+@contextmanager
+def real_time_for(modules: tuple[str, ...]) -> Iterator[None]:
+    """Keep the modules with these prefixes outside the simulation, although they share this thread with the program."""
+    _this_thread.real_time_modules = modules
+    try:
+        yield
+    finally:
+        del _this_thread.real_time_modules
 
 
 @contextmanager

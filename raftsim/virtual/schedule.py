@@ -7,7 +7,8 @@ while both loops are waiting, until something wakes one of them.
 import asyncio
 import gc
 import threading
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 from math import inf
 from typing import Any, Final, NoReturn
@@ -65,6 +66,7 @@ class Schedule:
         self._failure = failure
         self._unwinding = ForcedUnwinding()
         self._limit_s = limit_s
+        self._end_s = simulation.now + limit_s
         self._simulation = simulation
         self._network = network
         self._other_loops: WeakSet[VirtualLoop] = WeakSet()
@@ -86,18 +88,54 @@ class Schedule:
         task = self.program.create_task(main())
         with self.threads.scheduled_by(self._block):
             self._attempt(partial(self._complete, task))
-            self.actions.finish()
-            self._is_closing = True
-            self._limit_s = self._simulation.now + _CLOSE_S
-            for step in (close_ports, self._stop_tasks, self.threads.end):
-                self._attempt(step)
-            if self._failure.error is None:
-                self._attempt(check)
-            for step in (self._stop_servers, self._release):
-                self._attempt(step)
+            self._close(close_ports, check)
         if self._failure.error is not None:
             raise self._failure.error
         return task.result()
+
+    @contextmanager
+    def thread_adopted(self, close_ports: Callable[[], None]) -> Iterator[None]:
+        """Run the block as the program, and then clean up. This replaces `run`, but doesn't raise the run's error."""
+        with self.threads.scheduled_by(self._block):
+            try:
+                yield
+            finally:
+                self._close(close_ports, lambda: None)
+
+    def running_loop_adopted(self, real_now_s: float) -> AbstractContextManager[None]:
+        """Put the event loop that's running on this thread, if there is one, in virtual time during the block."""
+        try:
+            loop: Any = asyncio.get_running_loop()
+        except RuntimeError:
+            return nullcontext()
+
+        def wait_here(timeout: float | None) -> None:
+            wait(lambda: loop.alarm.awake, timeout)
+
+        arguments = self._simulation, self._network, self._failure, wait_here, self.timeline, self.clock
+        return VirtualLoop.adopting(loop, real_now_s, *arguments)
+
+    def complete[T](self, coroutine: Coroutine[Any, Any, T]) -> T:
+        """Run a coroutine on the program's loop, inside `thread_adopted`."""
+        task = self.program.create_task(coroutine)
+        self._complete(task)
+        return task.result()
+
+    def extend_limit(self, seconds: float) -> None:
+        """Restart the time limit after `seconds`, because the test itself has asked to wait that long."""
+        if not self._is_closing:
+            self._end_s = max(self._end_s, self._simulation.now + seconds + self._limit_s)
+
+    def _close(self, close_ports: Callable[[], None], check: Callable[[], None]) -> None:
+        self.actions.finish()
+        self._is_closing = True
+        self._end_s = self._simulation.now + _CLOSE_S
+        for step in (close_ports, self._stop_tasks, self.threads.end):
+            self._attempt(step)
+        if self._failure.error is None:
+            self._attempt(check)
+        for step in (self._stop_servers, self._release):
+            self._attempt(step)
 
     def _attempt(self, step: Callable[[], None]) -> None:
         """Run one step. A failure, even a timeout, must not skip the later steps, or it would affect later tests."""
@@ -186,11 +224,11 @@ class Schedule:
     def _advance(self, seconds: float, until: Callable[[], bool]) -> None:
         """Advance time by `seconds`, stopping early if `until()` returns true."""
         simulation = self._simulation
-        if simulation.now >= self._limit_s:
+        if simulation.now >= self._end_s:
             self._give_up(self._limit_error())
         self._is_advancing = True
         try:
-            if simulation.advance(min(simulation.now + seconds, self._limit_s), until):
+            if simulation.advance(min(simulation.now + seconds, self._end_s), until):
                 # Data that arrives at the same instant can be read together.
                 simulation.advance(simulation.now, _never)
         finally:

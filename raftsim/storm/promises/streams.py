@@ -67,7 +67,7 @@ class Streams:
             self._incarnation, self._stream = host.incarnation, _Stream()
             if not host.try_listen(self._stream.events):
                 self._stream = None
-        if self._stream is not None:
+        if self._stream is not None and host.new_listener is None:  # A state machine only has one listener.
             self._check(self._stream, host.node.continuity.query(_NO_VARIABLE)["index"])
 
     def _check(self, stream: _Stream, index: int) -> None:

@@ -63,7 +63,6 @@ class ServerPorts:
         self.servers_by_ip: dict[str, str] = {}
         self.routes: dict[tuple[str, int], str] = {}
         self._is_serving = False
-        self._is_listener = True  # whether the world calls `start_incarnation`
         self._telemetry: dict[str, AgentTelemetry] = {}
         self._open: dict[str, tuple[HttpServer, Listener]] = {}
         self._now_s = 0.0
@@ -81,11 +80,12 @@ class ServerPorts:
         self._loop = loop
         self._is_serving = True
         if self.observe not in world.listeners[START]:
-            self._is_listener = False
             for kind in (*SERVER_EVENTS, *RUNTIME_EVENTS):
                 world.listeners[kind].append(self.observe)
         for name in world.names:
-            self._add_incarnation(name)
+            self._add_server(name)
+        if not self._telemetry:  # Every server is down.
+            return
         needed = {START, CRASH}.union(*(telemetry.logged for telemetry in self._telemetry.values()))
         for kind, observers in world.listeners.items():
             if kind not in needed and self.observe in observers:  # Only the checkers get some kinds.
@@ -99,11 +99,12 @@ class ServerPorts:
         telemetry = self._telemetry[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
         return telemetry.events
 
-    def _add_incarnation(self, name: str) -> None:
+    def _add_server(self, name: str) -> None:
+        host = self._world.hosts[name]
+        if host.new_listener is None:
+            host.set_listener(self.start_incarnation)
         self.servers_by_ip[self._ip_of(name)] = name
-        self.routes[endpoint(self._world.hosts[name].info.address)] = name
-        if not self._is_listener:
-            self.start_incarnation(name)
+        self.routes[endpoint(host.info.address)] = name
 
     def _ip_of(self, name: str) -> str:
         return self._ips.get(name) or _ip(self._world.names.index(name) + 1)
@@ -126,7 +127,7 @@ class ServerPorts:
         if event.kind == CRASH and self._is_serving:
             self._loop.call_soon(self._abort, event.node)
         elif event.kind == START and self._is_serving:
-            self._add_incarnation(event.node)
+            self._add_server(event.node)
             self._loop.call_soon(self._start, event.node)
 
     def observe_all(self) -> None:
@@ -142,10 +143,6 @@ class ServerPorts:
         host = self._world.hosts[name]
         if host.node is None or name in self._open:  # A server can restart twice before this loop runs.
             return
-        events = self._telemetry[name].events
-        if not self._is_listener and host.try_listen(events):
-            host.node.layers.listen(events)
-            events.replaced()  # It has missed the changes so far.
         ip = self._ip_of(name)
         serving = Serving((ip, HTTP_PORT), self._telemetry, self._inputs or self._world, self.observe_all)
         agent = SimAgent(self._world, name, SimAcl() if self._acl else None, serving)

@@ -1,0 +1,84 @@
+"""Runs steps on a thread in virtual time, so that they strike while the program is in the middle of a request.
+
+A request takes a few milliseconds, so a random time would rarely hit it. Each step waits for one of the *moments* that
+`ProgramRequests` counts instead.
+"""
+
+import threading
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from random import Random
+from typing import Final
+
+from raftsim.faults.table import ActiveFault, Repair
+from raftsim.scenario.language.write_faults import repair_step
+from raftsim.scenario.language.yaml_output import Step
+from raftsim.scenario.steps.run_context import RunContext
+from raftsim.testing.virtual.example_program import ExampleProgram
+from raftsim.virtual.threads import sleep, wait
+
+_LAST_MOMENTS: Final = (2, 4, 4, 6, 12, 128)  # Most programs are short.
+_DELAYS_S: Final = (0.0, 0.0, 0.001, 0.003)  # within the round trips between the servers
+_IDLE_S: Final = 1.0  # A program that can't reach a server has no moments.
+_OUTAGE_S: Final = 10.0  # A program may rightly retry until the cluster is back.
+
+
+class ConcurrentFaults:
+    """`try_step` runs a step, and returns whether it was possible. `count` is the number of steps that were."""
+
+    def __init__(self, program: ExampleProgram, context: RunContext, try_step: Callable[[Step], bool]) -> None:
+        self.count = 0
+        self._program = program
+        self._context = context
+        self._try_step = try_step
+        self._first_moment = program.requests.moments
+        self._seed = f"{context.report.seed}/moments/{self._first_moment}"
+        self._injected: list[ActiveFault] = []
+        self._is_over = False
+
+    @contextmanager
+    def running(self, steps: Iterable[Step]) -> Iterator[None]:
+        thread = threading.Thread(target=self._run, args=(list(steps),), name="injecting")
+        thread.start()
+        try:
+            yield
+        finally:
+            self._is_over = True
+            thread.join()
+
+    def _run(self, steps: list[Step]) -> None:
+        try:
+            for step in steps:
+                self._wait_for_moment(step)
+                if not self._is_over:
+                    self._strike(step)
+            wait(lambda: self._is_over, _OUTAGE_S)
+            self._repair()
+        except Exception as error:  # noqa: BLE001 - raised on the test's thread
+            self._program.failure.record(error)
+
+    def _wait_for_moment(self, step: Step) -> None:
+        # The moment doesn't depend on the step's position, so the shrinker can delete the steps before it.
+        rng = Random(f"{self._seed}/{step}")
+        moment = self._first_moment + rng.randint(1, Random(self._seed).choice(_LAST_MOMENTS))
+        requests = self._program.requests
+        while requests.moments < moment and not self._is_over and self._wait_for_next_moment():
+            pass
+        if delay_s := rng.choice(_DELAYS_S):
+            sleep(delay_s)
+
+    def _wait_for_next_moment(self) -> bool:
+        requests = self._program.requests
+        seen = requests.moments
+        return wait(lambda: requests.moments > seen or self._is_over, _IDLE_S)
+
+    def _strike(self, step: Step) -> None:
+        table = self._context.fault_table
+        earlier = set(table.rows)
+        self.count += self._try_step(step)
+        self._injected += [row for row in table.rows if row not in earlier]
+
+    def _repair(self) -> None:
+        active = [row.fault for row in self._injected if row in self._context.fault_table.rows]
+        for repair in dict.fromkeys(Repair(fault.family, fault.location) for fault in active):
+            self._try_step(repair_step(repair))
