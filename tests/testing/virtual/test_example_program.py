@@ -184,7 +184,7 @@ def test_endless_retries_fail_the_example(monkeypatch):
         assert cluster.address
         cluster.run("10s")  # The test's own waits don't count.
         while True:
-            with suppress(BaseException):
+            with suppress(Exception):
                 time.sleep(1)
 
     with pytest.raises(SimulationStalled, match="within 5 s of virtual time"):
