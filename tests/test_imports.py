@@ -92,6 +92,11 @@ def test_scripted_failovers_load_no_tool(loaded: Loaded) -> None:
     assert not loaded(runs + FAILOVER) & (TOOLS | {"aiohttp"})
 
 
+def test_property_test_without_a_client_loads_no_virtual_time(loaded: Loaded) -> None:
+    modules = loaded(f"{PROPERTY_TEST}\nTestMachine().runTest()")
+    assert not modules & {"aiohttp", "raftsim.http.http_server", "raftsim.virtual"}
+
+
 def test_property_test_and_fixtures_load_no_tool(loaded: Loaded, tmp_path: Path) -> None:
     (tmp_path / "test_machine.py").write_text(PROPERTY_TEST)
     program = """

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftsim.faults.kinds.links import ClogLinks
 from raftsim.faults.table import ActiveFault, Repair
-from raftsim.local_cluster.errors import ClusterError
 from raftsim.replicated.calls import Call
 from raftsim.scenario import Cluster
 from raftsim.scenario.language.argument_types import Duration
 from raftsim.scenario.language.waiting import waiting
 from raftsim.scenario.language.write_faults import repair_step
 from raftsim.scenario.model import scenario_model
+from raftsim.scenario.model.target import TargetError
 from raftsim.scenario.model.variable_requests import ClientRequest
 from raftsim.scenario.steps.basic_actions import expect
 from raftsim.scenario.steps.coroutines import run_until_complete
@@ -63,24 +63,18 @@ class TestedCluster(Cluster):
         self.clear_faults({"except": "slow"})
         await self._converge()
 
-    @property
-    def address(self) -> str:
-        """The URL of the leader's HTTP API. Raises ClusterError if there's no leader."""
-        return self.http_address("leader")
-
     def http_address(self, name: str) -> str:
         """Return the URL of a server's HTTP API. The rest of the example runs in virtual time."""
-        return self._started_program().ports.url(self._one(name))
+        self._started_program()
+        return super().http_address(name)
 
     def rpc_address(self, name: str) -> str:
         """Return a server's address in the Raft configuration. The rest of the example runs in virtual time."""
         self._started_program()
-        return self._context.target.address(self._one(name))
+        return super().rpc_address(name)
 
-    def _one(self, name: str) -> str:
-        if (chosen := self.leader if name == "leader" else name) not in self.names:
-            raise ClusterError(f"the cluster currently has no {name}")
-        return chosen
+    def _url(self, server: str) -> str:
+        return "" if self._program is None else self._program.ports.url(server)
 
     @contextmanager
     def injecting(self, steps: Iterable[Step]) -> Iterator[None]:
@@ -108,7 +102,7 @@ class TestedCluster(Cluster):
 
     def _started_program(self) -> ExampleProgram:
         if self._has_ended:
-            raise ClusterError("this cluster's example has ended, so a program can't reach its servers")
+            raise TargetError("this cluster's example has ended, so a program can't reach its servers")
         if self._program is None:
             real_now_s = time.monotonic()
             from raftsim.testing.virtual.example_program import ExampleProgram  # noqa: PLC0415 - imports aiohttp

@@ -419,7 +419,8 @@ def check_interpreter() -> None:
             f"{' or '.join(CHECKED_VERSIONS)}."
         )
         try:
-            is_able = probe()
+            with outside_running_loop():  # A property test can enter virtual time from a coroutine.
+                is_able = probe()
         except Exception as error:
             raise unsupported from error
         if not is_able:

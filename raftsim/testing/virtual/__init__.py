@@ -5,6 +5,9 @@
 - `virtual_target.py`: lets its steps wait while the program runs
 - `program_run.py`: gives a program the clock and the network of a simulated cluster
 - `server_ports.py`: the servers' HTTP and RPC ports
+- `example_program.py`: does the same as `simulate.py` for the rest of a property test's example
+- `program_requests.py`: records the requests of that example's client
+- `concurrent_faults.py`: injects faults during those requests
 
 `raftsim.virtual` provides the event loop, sockets, threads, and clocks.
 """

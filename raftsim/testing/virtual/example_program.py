@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from raftsim.agent import replay_processes
 from raftsim.base import child_interpreter
-from raftsim.local_cluster.errors import ClusterError
+from raftsim.scenario.model.target import TargetError
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import RunContext
@@ -61,16 +61,16 @@ class _WatchedWorld:
 
 
 class ExampleProgram:
-    """Puts this thread in virtual time until `close`. Raises ClusterError if that's impossible.
+    """Puts this thread in virtual time until `close`. Raises TargetError if that's impossible.
 
     `real_now_s` is the monotonic time at which the test asked for this.
     """
 
     def __init__(self, context: RunContext, recorder: EvidenceRecorder, real_now_s: float, *, acl: bool) -> None:
         if not isinstance(target := context.target, SimTarget):
-            raise ClusterError("a program can't reach the servers of the agent tier. Use the protocol tier instead")
+            raise TargetError("a program can't reach the servers of the agent tier. Use the protocol tier instead")
         if is_simulated():
-            raise ClusterError("a program can only reach one simulated cluster at a time, and it already has one")
+            raise TargetError("a program can only reach one simulated cluster at a time, and it already has one")
         world = self._world = target.world
         self.failure = Failure()
         self.requests = ProgramRequests(world, context, recorder, self._respond_soon)

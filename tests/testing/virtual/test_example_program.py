@@ -17,14 +17,13 @@ import httpx
 import nomad
 import pytest
 import requests
-from hypothesis import Phase, given, settings
+from hypothesis import Phase, given, seed, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import rule, run_state_machine_as_test
 
 from raftsim.client import Client
-from raftsim.scenario import InvariantBroken
+from raftsim.scenario import InvariantBroken, TargetError
 from raftsim.testing import (
-    ClusterError,
     ClusterStateMachine,
     OutsideSimulation,
     SimulationStalled,
@@ -34,12 +33,11 @@ from raftsim.testing import (
     faults,
 )
 from raftsim.testing.virtual import example_program
+from raftsim.virtual.cpython_internals import check_interpreter
 from tests.depth import scaled
 
-pytestmark = pytest.mark.hypothesis
-
 CONFIGURATION = "/v1/operator/raft/configuration"
-SEARCH = settings(deadline=None, database=None, derandomize=True, report_multiple_bugs=False, phases=[Phase.generate])
+SEARCH = settings(deadline=None, database=None, report_multiple_bugs=False, phases=[Phase.generate])
 
 
 def examples(count, **options):
@@ -106,6 +104,8 @@ def test_unmodified_client_reads_the_configuration(read):
 
 
 def test_timer_from_before_the_first_address_fires_in_virtual_time():
+    check_interpreter.cache_clear()  # The process's first run may start inside a loop.
+
     async def wait_forever(cluster):
         async with asyncio.timeout(30):
             assert cluster.address
@@ -120,6 +120,7 @@ def test_timer_from_before_the_first_address_fires_in_virtual_time():
     once(check)
 
 
+@pytest.mark.hypothesis
 def test_hypothesis_keeps_real_time_and_its_randomness():
     random_state, seen = random.getstate(), []
 
@@ -166,14 +167,15 @@ def test_acls_apply_to_the_client():
     once(check, cluster={"acl": True})
 
 
+@pytest.mark.hypothesis
 def test_unreachable_clusters_say_why():
-    with pytest.raises(ClusterError, match="agent tier"):
+    with pytest.raises(TargetError, match="agent tier"):
         once(lambda cluster: cluster.address, tier="agent")
     ended = []
     once(ended.append)
-    with pytest.raises(ClusterError, match="example has ended"):
+    with pytest.raises(TargetError, match="example has ended"):
         ended[0].http_address("n1")
-    with pytest.raises(ClusterError, match="one simulated cluster at a time"):
+    with pytest.raises(TargetError, match="one simulated cluster at a time"):
         examples(1)(given(clusters(), clusters())(lambda a, b: a.http_address("n1") + b.http_address("n1")))()
 
 
@@ -223,6 +225,7 @@ def remove_follower(urls, *, chooses_again):
 
 
 def removal_test(runs, *, chooses_again):
+    @seed(0)
     @given(clusters(nodes=5), faults(most=4))
     def test(cluster, steps):
         cluster.wait_for_leader()
@@ -300,9 +303,10 @@ class Writers(ClusterStateMachine):
         self.cluster.value("shared")
 
 
+@pytest.mark.hypothesis
 def test_clients_writes_raise_no_false_alarm():
     with evidence_totals.collecting() as totals:
-        run_state_machine_as_test(Writers, settings=examples(5, stateful_step_count=15, backend="raftsim"))
+        run_state_machine_as_test(seed(0)(Writers), settings=examples(5, stateful_step_count=15, backend="raftsim"))
     assert "; send: " in totals.summaries[0][0]
     assert totals.evidence["Writers"].outcomes()["put"]["ok"]
 
@@ -333,6 +337,7 @@ def test_steps_without_teardown_end_with_their_test():
         assert started(Reader).cluster.address
 
 
+@pytest.mark.hypothesis
 def test_failure_with_a_client_saves_no_scenario(tmp_path):
     class Failing(ClusterStateMachine):
         failure_directory = tmp_path
