@@ -37,7 +37,7 @@ def read_faults(node: ClusterNode, credentials: Credentials) -> Sections:
     """
     state = node.state()
     if state == RUNNING and not node.runs_product:
-        with suppress(ClusterError, KeyError):  # Earlier releases don't report their faults.
+        with suppress(ClusterError):
             return node.active_faults(credentials)
     stored = {section: value for section, value in faults_file_of(node).items() if section in NO_FAULTS}
     return stored if state == DEAD else {**stored, "blocked": blocked_peers(node), **read_object(_pending_path(node))}

@@ -15,8 +15,7 @@ from raftsim.raft.log import Entry, SnapshotMeta
 class Vote:
     """RequestVote: a candidate's request for a vote in `term`.
 
-    If `pre` is set, this is a pre-vote, which the voter doesn't record. `incarnation` is None if the candidate runs
-    0.5.0 or earlier.
+    If `pre` is set, this is a pre-vote, which the voter doesn't record. `incarnation` identifies the candidate's disk.
     """
 
     term: int
@@ -26,7 +25,7 @@ class Vote:
     last_term: int
     pre: bool = False
     force: bool = False  # the leader requested this election (leadership transfer), so stickiness doesn't apply
-    incarnation: int | None = None
+    incarnation: int = 0
 
 
 @dataclass(slots=True)
@@ -34,8 +33,7 @@ class VoteReply:
     """The reply to a Vote.
 
     If the vote is granted, `term` is the requested term. If it's rejected, `term` is the voter's own term, and `reason`
-    is one of the values in vote_refusals.py. `candidate_incarnation` echoes the request's `incarnation`. It's None if
-    either server runs 0.5.0 or earlier.
+    is one of the values in vote_refusals.py. `candidate_incarnation` echoes the request's `incarnation`.
     """
 
     term: int
@@ -45,7 +43,7 @@ class VoteReply:
     pre: bool = False
     reason: str = ""
     incarnation: int = 0
-    candidate_incarnation: int | None = None
+    candidate_incarnation: int = 0
 
 
 @dataclass(slots=True)
@@ -98,7 +96,7 @@ class AppendReply:
 class Install:
     """InstallSnapshot: a chunk of the snapshot `meta`, starting at `offset`. `last` marks the final chunk.
 
-    `digest` identifies the bytes of the whole snapshot. It's empty if the leader runs 0.3.0 or earlier.
+    `digest` identifies the bytes of the whole snapshot.
     """
 
     term: int
@@ -117,7 +115,7 @@ class InstallReply:
     """The reply to an Install.
 
     The follower has every byte before `offset` of the snapshot at `index`. If `done` is true, it doesn't need any more
-    chunks. `chunk_offset` is the offset in the Install, or None if the follower runs 0.3.0 or earlier.
+    chunks. `chunk_offset` is the offset in the Install.
     """
 
     term: int
@@ -128,7 +126,7 @@ class InstallReply:
     done: bool
     round: int = 0
     incarnation: int = 0
-    chunk_offset: int | None = None
+    chunk_offset: int = 0
     sync_ms: int | None = None
 
 

@@ -100,8 +100,6 @@ def on_chunk_reply(raft: RaftState, message: InstallReply, progress: Progress, n
     if message.offset > transfer.acknowledged:
         transfer.advance(message.offset)
         progress.window.acknowledge(message.offset, message, now, raft.settings)
-        if message.chunk_offset is not None:  # earlier releases discard a chunk that arrives together with another
-            transfer.max_chunks = min(transfer.max_chunks + 1, MAX_INFLIGHT_CHUNKS)
-    chunk_offset = transfer.acknowledged if message.chunk_offset is None else message.chunk_offset
-    if message.offset < chunk_offset and message.round >= transfer.first_round:
+        transfer.max_chunks = min(transfer.max_chunks + 1, MAX_INFLIGHT_CHUNKS)
+    if message.offset < message.chunk_offset and message.round >= transfer.first_round:
         _rewind(raft, progress, message.offset, now)

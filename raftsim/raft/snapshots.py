@@ -44,7 +44,7 @@ def _install_reply(raft: RaftState, message: Install, offset: int, *, done: bool
 
 
 def _accept_chunk(raft: RaftState, message: Install) -> None:
-    source = (message.digest or message.term, message.meta)  # earlier releases send no digest
+    source = (message.digest or message.term, message.meta)  # Without a digest, another leader's bytes may differ.
     if raft.incoming is None or raft.incoming[0] != source:
         raft.incoming = (source, 0)
     received = raft.incoming[1]

@@ -102,7 +102,7 @@ class Window:
             limit = min(self.limit_bytes, int(factor * max(delivered, self.limit_bytes)))
         else:
             limit = max(self.limit_bytes, int(factor * delivered))
-        # Frequent losses, slow disks, or a follower on an earlier release keep the window from filling.
+        # Frequent losses or slow disks keep the window from filling.
         # Messages must still grow for as long as their size adds little delay.
         is_sparse = (was_alone and not self.inflight) or (sync_s > trip_s and 2 * delivered <= self.limit_bytes)
         if is_sparse and abs(trip_s - self.fastest_trip_s) <= settings.heartbeat_interval_s / 2:

@@ -128,7 +128,7 @@ class VotesStatus(TypedDict):
 
 
 class WhyStatus(RaftReasons):
-    """Explanations of the current state. Servers of earlier releases omit the optional keys."""
+    """Explanations of the current state."""
 
     rejected: NotRequired[dict[str, str]]  # members whose connections were rejected recently, each with a message
     waits_for: NotRequired[str | None]  # a message that explains why this server isn't in a running cluster yet

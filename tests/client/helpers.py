@@ -38,7 +38,7 @@ class Scripted:
     def __init__(self, reply: Callable[[ClientRequest], Outcome | None]) -> None:
         self.reply = reply
         self.asked: list[ClientRequest] = []
-        self.hello: bytes = encode_hello(Welcome("c", "n1", ""))
+        self.hello: bytes = encode_hello(Welcome("c", "n1", "", "c"))
         self.leader_address = ""
         self.address = ""
         self.open: set[asyncio.StreamWriter] = set()

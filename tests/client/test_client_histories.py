@@ -4,8 +4,7 @@ import pytest
 
 from raftsim.client import Client, Unknown
 from raftsim.machine.sessions import REGISTER_PREFIX, UNKNOWN_SESSION
-from raftsim.network.wire.client_protocol import CLIENT_MAGIC, ClientRequest, Welcome, decode_hello, encode_hello
-from raftsim.network.wire.packing import pack
+from raftsim.network.wire.client_protocol import ClientRequest, Welcome, encode_hello
 from raftsim.server.requests import NO_LEADER, OK, REFUSED, Command, Outcome
 from tests.client.helpers import QUICK, Scripted, scripted
 
@@ -33,8 +32,8 @@ def registrations(server: Scripted) -> list[bool]:
     ("welcome", "expected"),
     [
         (Welcome("c", "n1", "", "recovered"), [True, False]),
-        (Welcome("rebuilt", "n1", ""), [True, False]),
-        (Welcome("c", "n1", "", "c"), [False]),  # the server was only upgraded
+        (Welcome("rebuilt", "n1", "", "rebuilt"), [True, False]),
+        (Welcome("c", "n1", "", "c"), [False]),
     ],
 )
 async def test_client_registers_again_in_another_history(welcome: Welcome, expected: list[bool]) -> None:
@@ -61,7 +60,3 @@ async def test_client_does_not_close_a_session_in_another_history() -> None:
             switch_after_next_request(server, Welcome("c", "n1", "", "recovered"), None)
             await client.query(("any",))
         assert registrations(server) == []
-
-
-def test_welcome_from_earlier_release_has_no_history() -> None:
-    assert decode_hello(pack((CLIENT_MAGIC, 1, 2, "c", "n1", ""))) == Welcome("c", "n1", "", "")

@@ -18,6 +18,7 @@ RELEASES = sorted(path.parent for path in HERE.glob("*/home.tar.xz"))
 # The data that record_commit.py records, and the inputs that it shares with the tests.
 COMMIT_INPUTS = HERE / "commits"
 COMMITS = sorted(path.parent for path in COMMIT_INPUTS.glob("*/home.tar.xz"))
+LATEST = COMMIT_INPUTS / "8e799e862"  # the data of the latest release
 STORED_HTTP_PORT = 14746  # the first of the stored clusters' ports, which end at 14767
 SERVERS = {"n1": STORED_HTTP_PORT, "n2": STORED_HTTP_PORT + 10, "n3": STORED_HTTP_PORT + 20}  # with their HTTP ports
 ADDRESSES = {name: f"127.0.0.1:{port + 1}" for name, port in SERVERS.items()}  # for RPC

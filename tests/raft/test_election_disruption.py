@@ -162,7 +162,10 @@ def test_pre_candidate_stops_campaigning_after_following_or_voting(message: Mess
 
 
 def test_repeated_vote_does_not_clear_the_leader() -> None:
-    host = server(hard=HardState(5, "c"), settings=PRE_VOTE)
+    host = server(hard=HardState(5), settings=PRE_VOTE)
+    host.time.now += SETTINGS.election_timeout_max_s
+    host.receive(Vote(5, "c", "a", 1, 0))
+    host.take()
     host.receive(Append(5, "c", "a", 1, 0), Vote(5, "c", "a", 1, 0))
     assert (host.only(VoteReply).granted, host.raft.leader) == (True, "c")
 

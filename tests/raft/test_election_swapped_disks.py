@@ -1,6 +1,5 @@
 """Tests for a server whose old disk and replacement both campaign. A term has at most one leader (paper 5.2)."""
 
-from dataclasses import replace
 from random import Random
 
 import pytest
@@ -101,14 +100,6 @@ def test_vote_is_repeated_for_the_same_disk_until_a_restart(incarnation):
     voter.restart()
     voter.receive(request)
     assert voter.only(VoteReply).reason == HAS_VOTED
-
-
-@pytest.mark.parametrize("incarnation", [OLD, NEW])
-def test_votes_from_earlier_releases_count(incarnation):
-    cluster = SwappedDisks()
-    cluster.campaign(incarnation)
-    cluster["c"].receive(*[replace(reply, candidate_incarnation=None) for reply in cluster.collect()])
-    assert cluster.raft("c").role == LEADER
 
 
 def random_winners(cluster, rng):

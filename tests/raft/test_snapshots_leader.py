@@ -118,14 +118,7 @@ def test_rejections_after_a_lost_chunk_cause_one_resend() -> None:
     assert offsets(leader) == [8]
 
 
-def test_follower_on_an_earlier_release_gets_one_chunk_at_a_time() -> None:
-    leader = in_transfer()
-    for offset in (4, 8, 0):  # it restarts before the last reply
-        leader.receive(reply_to(leader, None, has=offset))
-        assert offsets(leader) == [offset]
-
-
-def reply_to(leader: Host, chunk_offset: int | None, *, has: int) -> InstallReply:
+def reply_to(leader: Host, chunk_offset: int, *, has: int) -> InstallReply:
     return InstallReply(1, "c", "a", 6, has, done=False, round=leader.raft.round, chunk_offset=chunk_offset)
 
 
@@ -409,7 +402,7 @@ HOSTILE = [  # (index, offset, done, round) -> the next offset; None: ProtocolVi
 def test_invalid_reply_is_a_violation_or_harmless(answer: tuple[int, int, bool, int], wanted: int | None) -> None:
     leader = in_transfer()
     index, offset, done, round = answer
-    reply = InstallReply(1, "c", "a", index, offset, done, round)
+    reply = InstallReply(1, "c", "a", index, offset, done, round, chunk_offset=4)
     if wanted is None:
         with pytest.raises(ProtocolViolation):
             leader.receive(reply)
@@ -417,7 +410,7 @@ def test_invalid_reply_is_a_violation_or_harmless(answer: tuple[int, int, bool, 
         leader.receive(reply)
     progress = leader.raft.progress["c"]
     assert (progress.match, progress.transfer.acknowledged) == (2, wanted or 0)
-    assert len(offsets(leader)) == bool(wanted)
+    assert offsets(leader) == ([4, 8] if wanted else [])
     leader.time_out()
     assert leader.raft.role == LEADER
 

@@ -79,7 +79,7 @@ def test_leader_restarts_as_follower() -> None:
 
 
 SECOND_VOTES = [  # vote before the restart, candidate after it -> granted
-    ("b", "b", True),  # for a request without an incarnation, as from an earlier release
+    ("b", "b", False),  # The voter no longer knows which of b's disks has its vote.
     ("b", "c", False),
     (None, "c", True),
 ]

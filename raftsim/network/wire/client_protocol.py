@@ -42,10 +42,7 @@ class ClientHello:
 
 @dataclass(frozen=True, slots=True)
 class Welcome:
-    """Sent when the server accepts a client. `leader_address` is the leader's RPC address, or "" if it's unknown.
-
-    `history_id` is "" if the server runs a release before 0.4.0, whose history has the cluster's ID.
-    """
+    """Sent when the server accepts a client. `leader_address` is the leader's RPC address, or "" if it's unknown."""
 
     cluster_id: str
     server_id: str
@@ -75,7 +72,7 @@ class Answer:
 _HELLOS: Final = Family[ClientHello | Welcome | ClientRejection](
     "a hello",
     Form(1, ClientHello, TEXT),
-    Form(2, Welcome, TEXT, ID, TEXT, TEXT, later=("",)),
+    Form(2, Welcome, TEXT, ID, TEXT, TEXT),
     Form(3, ClientRejection, TEXT),
 )
 

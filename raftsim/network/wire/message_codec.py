@@ -140,13 +140,13 @@ REQUESTS: Final = Family[Request](
     Form(_QUERY_TAG, requests.Query, ROW, FLAG, OPTIONAL_NUMBER, SECONDS, unsent=("data_only",)),
     Form(3, requests.ReadMembership, FLAG),
     Form(4, requests.RemovePeer, OPTIONAL_TEXT, OPTIONAL_TEXT),
-    Form(5, requests.ChangeMembership, CHANGES, TEXT, later=("",)),
+    Form(5, requests.ChangeMembership, CHANGES, TEXT),
     Form(6, requests.TransferLeadership, OPTIONAL_TEXT, OPTIONAL_TEXT),
     Form(7, requests.ReadIndex),
     Form(8, requests.ReadStatus, FLAG),
     Form(9, requests.RestoreStep, DATA),
     # 0.6.0 reads a fifth field of a Join as a flag.
-    Form(10, requests.Join, ID, ADDRESS, TEXT, OPTIONAL_NUMBER, later=("", None)),
+    Form(10, requests.Join, ID, ADDRESS, TEXT, OPTIONAL_NUMBER),
     Form(11, requests.RenewLock, TEXT, TEXT, TEXT),
 )
 OUTCOMES: Final = Family[Outcome]("an outcome", Form(1, Outcome, OUTCOME_KIND, PLAIN, TEXT, PLAIN, FLAG))
@@ -156,8 +156,8 @@ OUTCOME: Final = Field(OUTCOMES.from_plain, OUTCOMES.to_plain)
 
 MESSAGES: Final = Family[PeerMessage](
     "a message",
-    Form(1, messages.Vote, NUMBER, ID, ID, NUMBER, NUMBER, FLAG, FLAG, OPTIONAL_NUMBER, later=(None,)),
-    Form(2, messages.VoteReply, NUMBER, ID, ID, FLAG, FLAG, TEXT, NUMBER, OPTIONAL_NUMBER, later=(None,)),
+    Form(1, messages.Vote, NUMBER, ID, ID, NUMBER, NUMBER, FLAG, FLAG, NUMBER),
+    Form(2, messages.VoteReply, NUMBER, ID, ID, FLAG, FLAG, TEXT, NUMBER, NUMBER),
     Form(
         3,
         messages.Append,
@@ -171,7 +171,6 @@ MESSAGES: Final = Family[PeerMessage](
         NUMBER,
         OPTIONAL_NUMBER,
         FLAG,
-        later=(None, False),
     ),
     Form(
         4,
@@ -187,11 +186,10 @@ MESSAGES: Final = Family[PeerMessage](
         NUMBER,
         FLAG,
         OPTIONAL_NUMBER,
-        later=(False, None),
     ),
     Form(_RELAY_TAG, requests.Relay, ID, ID, NUMBER, REQUEST),
     Form(_RELAY_REPLY_TAG, requests.RelayReply, ID, ID, NUMBER, OUTCOME),
-    Form(7, messages.Install, NUMBER, ID, ID, META, NUMBER, DATA, FLAG, NUMBER, DATA, later=(b"",)),
+    Form(7, messages.Install, NUMBER, ID, ID, META, NUMBER, DATA, FLAG, NUMBER, DATA),
     Form(
         8,
         messages.InstallReply,
@@ -203,13 +201,12 @@ MESSAGES: Final = Family[PeerMessage](
         FLAG,
         NUMBER,
         NUMBER,
+        NUMBER,
         OPTIONAL_NUMBER,
-        OPTIONAL_NUMBER,
-        later=(None, None),
     ),
     Form(9, messages.TimeoutNow, NUMBER, ID, ID),
     Form(10, messages.IncarnationCheck, NUMBER, ID, ID, NUMBER, NUMBER, FLAG, FLAG),
-    Form(11, Ping, ID, ID, _PROBE, _SILENT, later=(None, ())),
+    Form(11, Ping, ID, ID, _PROBE, _SILENT),
     Form(12, MemberInfo, ID, ID, KNOWN),
 )
 

@@ -94,7 +94,7 @@ def is_caught_up(server: Server, context: Context) -> bool | None:
 
 
 def transfer_to(server: Server, claim: Claim | None) -> TransferStatus | None:
-    """Return the leader's transfer to this server. Other products and earlier releases don't report transfers."""
+    """Return the leader's transfer to this server. Other products don't report transfers."""
     status = claim.report.status if claim and claim.report else None
     transfers = status["why"].get("transfers", []) if status else []
     return next((transfer for transfer in transfers if transfer["id"] == server.member.id), None)

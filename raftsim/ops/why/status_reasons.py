@@ -118,7 +118,7 @@ def label(status: ServerStatus, id: str) -> str:
 
 def _rejected_connections(status: ServerStatus, *ids: str) -> list[str]:
     """Report why this server rejects connections with these members, or with any member if `ids` is empty."""
-    rejected = status["why"].get("rejected", {})  # earlier releases don't report this
+    rejected = status["why"].get("rejected", {})
     own_name = label(status, status["id"])
     return [
         f"{own_name} rejects connections with {label(status, id)}: {reason}."

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from shlex import quote
-from typing import Final
 
 from raftsim.ops.why import repair_steps
 from raftsim.ops.why.case import Case, keys_of
@@ -14,9 +13,6 @@ from raftsim.ops.why.transfer_rules import awaited_voters
 from raftsim.raft.vote_refusals import HAS_NEWER_LOG, HEARS_LEADER, LOST_DISK
 from raftsim.server.membership_planner import REQUESTED
 from raftsim.server.status_types import ServerStatus
-
-# Servers that don't report `waits_for_join` start `waits_for` with this text. It's frozen, because they're released.
-_OLD_WAITS_FOR_JOIN: Final = "waiting for 'raftsim server join'"
 
 
 def status_findings(case: Case) -> Iterator[Finding]:
@@ -51,7 +47,7 @@ def statuses(case: Case) -> list[ServerStatus]:
 def reason_for_waiting(status: ServerStatus) -> tuple[str, Step]:
     """Return why a server has no cluster, or "" if it only needs to be joined, and the next step."""
     reason = status["why"].get("waits_for")
-    if reason and not status["why"].get("waits_for_join", reason.startswith(_OLD_WAITS_FOR_JOIN)):
+    if reason and not status["why"].get("waits_for_join"):
         return reason, Step(
             "Check again with every server's address in -address, or fix what this server is waiting for"
         )
@@ -110,7 +106,7 @@ def _rejected_connections(case: Case) -> Iterator[Finding]:
     # A connection also fails if its other end stops during the handshake.
     ignored.update(process.id for process in case.processes if process.paused or not process.running)
     for status in statuses(case):
-        for id, reason in status["why"].get("rejected", {}).items():  # earlier releases don't report this
+        for id, reason in status["why"].get("rejected", {}).items():
             if ignored.isdisjoint((id, status["id"])):
                 reporters.setdefault((id, reason), status["id"])
     for (id, reason), reporter in sorted(reporters.items()):

@@ -109,7 +109,7 @@ class Candidate:
         granted = reply.granted and holds_vote(before.config, reply.src, reply.incarnation)
         # A grant from a server without a vote counts as a rejection, but its term is only the one that was requested.
         term = reply.term if granted == reply.granted else min(reply.term, before.term)
-        is_for_this_disk = reply.candidate_incarnation in (None, server.incarnation)
+        is_for_this_disk = reply.candidate_incarnation == server.incarnation
         if term > before.term and not (granted and reply.pre):
             server.require_newer_term(reply)
         elif reply.pre and before.role == PRE_CANDIDATE and (term == before.term + 1 or not granted):

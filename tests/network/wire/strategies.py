@@ -96,10 +96,8 @@ probes = st.builds(Probe, ids, ids, numbers, numbers, st.floats(0, 1e9), texts, 
 known = st.builds(Known, infos, st.sampled_from(["", LEAVING, PRUNED]), numbers)
 
 messages_by_type: dict[type, st.SearchStrategy[PeerMessage]] = {
-    Vote: st.builds(Vote, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans(), st.none() | numbers),
-    VoteReply: st.builds(
-        VoteReply, numbers, ids, ids, st.booleans(), st.booleans(), texts, numbers, st.none() | numbers
-    ),
+    Vote: st.builds(Vote, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans(), numbers),
+    VoteReply: st.builds(VoteReply, numbers, ids, ids, st.booleans(), st.booleans(), texts, numbers, numbers),
     Append: st.builds(
         Append,
         numbers,
@@ -118,7 +116,7 @@ messages_by_type: dict[type, st.SearchStrategy[PeerMessage]] = {
     ),
     Install: st.builds(Install, numbers, ids, ids, metas, numbers, datas, st.booleans(), numbers, datas),
     InstallReply: st.builds(
-        InstallReply, numbers, ids, ids, numbers, numbers, st.booleans(), numbers, numbers, st.none() | numbers
+        InstallReply, numbers, ids, ids, numbers, numbers, st.booleans(), numbers, numbers, numbers
     ),
     TimeoutNow: st.builds(TimeoutNow, numbers, ids, ids),
     IncarnationCheck: st.builds(IncarnationCheck, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans()),

@@ -47,8 +47,6 @@ REMOVE_PEER = (5, "n1", "n2", 1, (4, "n3", None))
 REMOVE_BY_ADDRESS = (5, "n1", "n2", 1, (5, (("remove", "", "127.0.0.1:4667"),), "dead"))
 JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667", "process", 8))
 RENEW_LOCK = (5, "n1", "n2", 1, (11, "default", "a", "lock"))
-# The values of the trailing fields that earlier releases omit, by tag.
-DEFAULTS = {1: (None,), 2: (None,), 3: (None, False), 4: (False, None), 7: (b"",), 8: (None, None), 11: (None, ())}
 PEER_MESSAGES = [
     VOTE,
     VOTE_REPLY,
@@ -177,7 +175,7 @@ def test_malformed_field_is_rejected(plain: tuple[Any, ...], place: int, wrong: 
         decode(msgpack.packb(replaced(plain, place, wrong)))
 
 
-@pytest.mark.parametrize("plain", [plain[: -len(DEFAULTS.get(plain[0], ())) or None] for plain in LAYOUTS])
+@pytest.mark.parametrize("plain", LAYOUTS)
 def test_missing_field_is_rejected(plain: tuple[Any, ...]) -> None:
     for other in (plain[:-1], ()):
         with pytest.raises(ProtocolViolation):
@@ -195,10 +193,6 @@ def test_fields_omitted_by_older_servers_get_defaults() -> None:
     assert INFOS.from_plain(plain[:-3]).peer_protocol == OLDEST_STORED_PROTOCOL
     with pytest.raises(ProtocolViolation):
         INFOS.from_plain(plain[:-4])
-    for layout in (VOTE, VOTE_REPLY, APPEND, REPLY, INSTALL, INSTALL_REPLY, PING):
-        defaults = DEFAULTS[layout[0]]
-        oldest = layout[: -len(defaults)]
-        assert decode(msgpack.packb(oldest)) == decode(msgpack.packb(oldest + defaults))
 
 
 @given(st.binary(max_size=200))
