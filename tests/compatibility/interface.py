@@ -71,7 +71,8 @@ def python_parameters(value: Any) -> list[str]:
         return []
     parameters = signature_of(function).parameters.values()
     named = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
-    return [parameter.name for parameter in parameters if parameter.kind in named and parameter.name != "self"]
+    names = [parameter.name for parameter in parameters if parameter.kind in named and parameter.name != "self"]
+    return [*names, second_name] if (second_name := getattr(function, "second_name", "")) else names
 
 
 def write(path: Path, interface: Interface) -> None:
