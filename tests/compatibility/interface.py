@@ -13,6 +13,8 @@ from typing import Any, is_typeddict
 
 import raftsim.http
 from raftsim.base.signatures import signature_of
+from raftsim.scenario import Cluster
+from raftsim.scenario.cluster_options import OPTIONS
 from tests.cli.golden import helps
 from tests.docs.python_api import MODULES, PRIVATE_CONSTRUCTORS, public_members, public_objects
 
@@ -58,8 +60,13 @@ def python_names() -> Interface:
         for name, value in public_objects(module).items():
             objects[f"{module}:{name}"] = None if name in PRIVATE_CONSTRUCTORS else value
             if inspect.isclass(value):
-                objects |= {f"{module}:{name}.{member}": getattr(value, member) for member in public_members(value)}
+                objects |= {f"{module}:{name}.{member}": getattr(value, member) for member in _members(value)}
     return {name: python_parameters(value) for name, value in objects.items()}
+
+
+def _members(cls: type) -> list[str]:
+    """Return a class's public members, including those of the `Cluster` that it extends."""
+    return [*public_members(cls), *(public_members(Cluster) if Cluster in cls.__bases__ else ())]
 
 
 def python_parameters(value: Any) -> list[str]:
@@ -72,6 +79,10 @@ def python_parameters(value: Any) -> list[str]:
     parameters = signature_of(function).parameters.values()
     named = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
     names = [parameter.name for parameter in parameters if parameter.kind in named and parameter.name != "self"]
+    if any(
+        parameter.annotation in ("Unpack[ClusterOptions]", "Unpack[ClusterSettingKeys]") for parameter in parameters
+    ):
+        names += sorted(OPTIONS - {*names})
     return [*names, second_name] if (second_name := getattr(function, "second_name", "")) else names
 
 

@@ -34,7 +34,7 @@ def run_on(implementation, body, directory=None, **cluster_options):
         async def main(cluster):
             await asyncio.to_thread(body, Fixture(Blocking(cluster, asyncio.get_running_loop())))
 
-        simulate(main)
+        simulate(main, require_effects=False)  # The suite looks for its own evidence of each fault.
     elif implementation == LIVE:
         with closing(Pool(directory)) as pool:
             body(LiveFixture(pool.acquire(LIVE_HEAD)))
