@@ -688,7 +688,8 @@ async def test_unfinished_repair(virtual_cluster):
 @pytest.mark.integration
 def test_each_fault_that_never_ran_is_reported_but_repairs_are_not(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(SEVERAL_ACTIONS)
-    result = run_with_plugins(pytester, "raftsim", "-W", "ignore:a fault had no effect")
+    pytester.makeini("[pytest]\nfilterwarnings = ignore:a fault had no effect")
+    result = run_with_plugins(pytester, "raftsim")
     result.assert_outcomes(passed=7, warnings=4)
     result.stdout.fnmatch_lines(["*kill (*.py:5)*", "*pause (*.py:9)*", "*restart (*.py:13)*", "*action flap*"])
 
