@@ -357,7 +357,6 @@ class World(Simulation[Host]):
         config = check(Config(voters, learners=learners, servers=servers))
         if name in self._wiped:
             raise ValueError("no Raft state to recover")
-        disk = self.hosts[name].disk
         self._history = self.hosts[name].recover(config, Random(f"{self.seed}/{name}/{self.now}").getrandbits(64))
         for host in self.hosts.values():
             host.set_current_history(self._history)
@@ -368,7 +367,7 @@ class World(Simulation[Host]):
             self.reference.end()
         if self.checkers is not None:
             old_checkers = self.checkers
-            self.checkers = old_checkers.after_recovery(name, disk.restored(), config)
+            self.checkers = old_checkers.after_recovery()
             for listeners in self.listeners.values():
                 if old_checkers.observe in listeners:
                     listeners[listeners.index(old_checkers.observe)] = self.checkers.observe

@@ -78,7 +78,7 @@ CONTEXTS = {
         {"restart": ["n1", "n2", "n3"]},
     ],
 }
-LAST = ("peers_json", "restore")  # They may lose writes, which would fail `verify`.
+LAST = ("restore", "peers_json")  # They may lose writes, which would fail `verify`.
 
 
 class Result(NamedTuple):

@@ -94,6 +94,18 @@ def test_clients_without_any_response_make_a_run_vacuous() -> None:
     assert "clients app" in report.reason
 
 
+@pytest.mark.parametrize("one_at_a_time", [False, True])
+def test_peers_json_restores_survivors_with_different_snapshots(one_at_a_time):
+    head = "name: survivors\ncluster: {nodes: 3, leader: n1, snapshot: {threshold: 10, trailing: 2}}\nsteps:\n"
+    steps = ["put: 15", "until: {converged: true}", "crash: n3", "put: 30", "crash: [n1, n2]"]
+    for name in ("n1", "n2", "n3"):
+        steps.append(f"peers_json: {{node: {name}, voters: [n1, n2, n3]}}")
+        steps += [f"start: {name}", "run: 1s", f"stop: {name}"] * one_at_a_time
+    steps += ["start: [n1, n2, n3]", "put: 30", "until: {converged: true}"]
+    report = simulate("".join(f"  - {step}\n" for step in steps), head)
+    assert report.verdict == PASS, report.reason
+
+
 def test_peers_json_restores_a_survivor_with_its_data() -> None:
     head = CLIENTS.replace("nodes: 5", "nodes: 3, snapshot: {threshold: 20, trailing: 5}")
     lost = (
