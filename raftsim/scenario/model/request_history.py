@@ -40,9 +40,15 @@ class RequestHistory:
         self._http_writes: list[Operation] = []
         self._http_reads: list[Operation] = []
         self._has_opaque_call = False
-        self.has_commands = False  # whether an `exec` step has started a command, which may change any variable
-        self.command_paths: set[str] = set()  # the variables that a command is known to have changed
+        self.commands_since = inf  # when an `exec` step first started a command, which may change any variable
+        self.command_paths: set[str] = set()  # the variables that a program was seen writing
+        self.command_deletions: set[tuple[str, int]] = set()  # the path and index of each write that a command deleted
+        self.skipped_paths: set[str] = set()  # the variables that the output has reported as unchecked
         self.guaranteed_until = inf  # After this time, a correct cluster may lose writes or return old values.
+
+    @property
+    def has_commands(self) -> bool:
+        return self.commands_since < inf
 
     def timestamp(self) -> float:
         """Return a time that's later than every outcome so far, even if the virtual clock hasn't advanced."""
@@ -78,7 +84,8 @@ class RequestHistory:
 
     def add_command(self) -> None:
         """Record that an `exec` step is starting a command."""
-        self.has_commands = True
+        if not self.has_commands:
+            self.commands_since = self.timestamp()
         self.add_opaque_call()
 
     def end_guarantees(self, since: float | None = None) -> None:

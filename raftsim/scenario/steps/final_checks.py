@@ -68,7 +68,7 @@ class Durable:
         checked.acknowledged_writes = client_writes + sum(
             batch.acknowledged_since_restore() for batch in context.batches
         )
-        checked.keys_read_back = len((expected.keys() | final.keys()) - context.requests.command_paths)
+        checked.keys_read_back = len((expected.keys() | final.keys()) - paths_changed_by_commands(context))
         _resume_clients(context)
 
 
