@@ -215,7 +215,7 @@ class ClusterMethods(FaultShorthand):
         try:
             await self._execute(verb, step.get(verb), {key: value for key, value in step.items() if key != verb})
         except Ended as end:
-            if end.verdict not in (INVALID, VACUOUS):
+            if end.verdict not in (INVALID, VACUOUS) or end.is_from_background:
                 raise
             return False
         finally:
@@ -352,6 +352,7 @@ class ClusterMethods(FaultShorthand):
 
     def holds(self, wish: Condition) -> bool:
         """Return whether the condition `wish` currently holds. Raises BadScenario if it's invalid."""
+        self._context.check_commands()
         return self._parser.parse(read_conditions.condition, wish).holds(self._observe())
 
     def pick(self, servers: Servers, *, as_: str) -> tuple[str, ...]:

@@ -72,7 +72,7 @@ async def run_in_context(
             except Ended as end:
                 # A correct implementation diverges from the path to the violation, so a later selector may not match
                 # any server.
-                if not scenario.violates or end.verdict != INVALID:
+                if not scenario.violates or end.verdict != INVALID or end.is_from_background:
                     raise
                 context.say(f"skipped: {end}")
         if scenario.program is not None:

@@ -90,7 +90,7 @@ class FixtureCluster(ClusterMethods):
         try:
             return await super()._wait_for_leader(other_than, within)
         except Ended as end:
-            if end.failed_check != LIVENESS:
+            if end.failed_check != LIVENESS or end.is_from_background:
                 raise
             limit = self._context.limit(self._seconds(within, self._context.default_within_s))
             problem = f"there is no leader{f' other than {other_than}' if other_than else ''} after {limit}"

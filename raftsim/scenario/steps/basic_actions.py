@@ -89,6 +89,7 @@ async def expect(context: RunContext, conditions: tuple[Condition, ...], keyword
 
     `keyword` is `check` or `expect`, and is used in messages.
     """
+    context.check_commands()
     for condition in conditions:
         context.report.line = condition.line
         if not condition.holds(context.view()):

@@ -77,6 +77,7 @@ class _RunningCommand:
         failure = self._failure(context, result, f". Last output: {one_line(lines[-1])}" if lines else "")
         if len(lines) > 1:  # A Python program usually doesn't print the run's output.
             failure.add_note("\n".join(f"| {line}" for line in lines))
+        failure.is_from_background = not self.step.wait
         raise failure
 
     def _failure(self, context: RunContext, result: CommandResult, last_output: str) -> Ended:

@@ -207,8 +207,7 @@ class RunContext:
             for reads in self.reads:
                 reads.pump(now)
             self.timed_actions.pump(now)
-            for command in tuple(self.commands):
-                command.pump(self)
+            self.check_commands()
             view = self.view()
             for condition in self.always:
                 if not condition.holds(view):
@@ -227,6 +226,11 @@ class RunContext:
                 if end < deadline:
                     raise Ended(STOPPED, f"the run was stopped after {self._until_s:g} s")
                 return False
+
+    def check_commands(self) -> None:
+        """Check the exit codes of the commands that have exited. Raises Ended."""
+        for command in tuple(self.commands):
+            command.pump(self)
 
     async def finish_commands(self) -> None:
         """Wait for the background commands, each of which has its own timeout, and check their exit codes."""
@@ -464,6 +468,8 @@ class Ended(ClusterError):
     `verdict` is the run's verdict, and `failed_check` names the check that failed, if any. `reason` is the full
     message. Its parts are `problem` (what went wrong), `advice` (what would help), and `state` (the servers' states).
     """
+
+    is_from_background = False  # whether a background command failed, rather than the step that was running
 
     def __init__(
         self,

@@ -3,6 +3,7 @@
 import json
 import shlex
 import sys
+import time
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ from raftsim.scenario import BadScenario, Cluster, Ended, TargetError
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.live.live_commands import LiveCommands
 from raftsim.scenario.live_runner import run_live
+from raftsim.scenario.model.direct_writes import DirectWrite
 
 RAFTSIM = shlex.join([sys.executable, "-m", "raftsim"])
 SLACK = 6.0
@@ -75,11 +77,16 @@ def test_python_waits_for_a_named_command():
         cluster.exec("until [ -e go ]; do sleep 0.05; done; touch done", wait=False, as_="script")
         assert not cluster.holds({"exited": "script"})
         Path("go").touch()
+        while not cluster.holds({"exited": "script"}):
+            time.sleep(0.05)
         cluster.until({"exited": "script"})
         assert Path("done").exists()
         with pytest.raises(Ended, match="couldn't run: No such file") as missing:
             cluster.exec(["./missing"])
         assert missing.value.verdict == "invalid"
+        cluster.exec(["./missing"], wait=False, as_="missing")
+        with pytest.raises(Ended, match="couldn't run: No such file"):
+            cluster.fault({"until": {"exited": "missing"}})
 
 
 @pytest.mark.live
@@ -97,6 +104,44 @@ def test_verify_allows_for_a_commands_writes():
         with pytest.raises(Ended, match="unless a command changed the variable") as end:
             cluster.verify()
         assert end.value.verdict == "unknown"
+
+
+def loses_write(cluster, path):
+    """Acknowledge a write that never reaches the cluster."""
+    index = cluster.commit_index() + 1
+    write = DirectWrite(path, "lost")
+    body = json.dumps({"ModifyIndex": index}).encode()
+    cluster._context.requests.add_http_write(write, cluster._context.requests.timestamp(), "ok", body)
+    cluster._context.record_write(write, "ok")
+
+
+@pytest.mark.live
+@pytest.mark.parametrize(
+    ("command", "verdict"), [("var put -force a value=other", "violated"), ("var purge a", "unknown")]
+)
+def test_write_that_is_lost_after_a_commands_change_never_passes(command, verdict):
+    launch = Cluster.launch("live", nodes=1, slack=SLACK)
+    with pytest.raises(Ended, match="a = lost was lost") as end, launch as cluster:  # noqa: PT012
+        cluster.wait_for_leader()
+        cluster.put("a=first")
+        cluster.exec(f"{RAFTSIM} {command}")
+        cluster.verify()
+        loses_write(cluster, "a")
+        cluster.verify()
+    assert end.value.verdict == verdict
+
+
+@pytest.mark.live
+def test_commands_change_does_not_hide_an_earlier_lost_write():
+    launch = Cluster.launch("live", nodes=1, slack=SLACK)
+    with pytest.raises(Ended, match="not linearizable"), launch as cluster:  # noqa: PT012
+        cluster.wait_for_leader()
+        loses_write(cluster, "a")
+        assert cluster.value("a") is None
+        cluster.put("a=first")
+        cluster.put("a=second")
+        cluster.exec(f"{RAFTSIM} var put -force a value=other")
+        cluster.verify()
 
 
 @pytest.mark.parametrize("tier", ["protocol", "agent"])
