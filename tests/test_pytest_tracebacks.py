@@ -8,6 +8,7 @@ pytest_plugins = ["pytester"]
 pytestmark = pytest.mark.integration
 
 TESTS = """
+import time
 import pytest
 from hypothesis import Phase, given, settings
 from hypothesis.stateful import rule
@@ -27,6 +28,12 @@ async def test_virtual_fixture(virtual_cluster):
 @given(clusters())
 def test_property(cluster):
     cluster.until({"voters": 7})
+
+@QUICK
+@given(clusters())
+def test_stopped_client(cluster):
+    with cluster.injecting([{"until": {"voters": 7}}]):
+        time.sleep(60)
 
 class InRule(ClusterStateMachine):
     failure_directory = "failures"
@@ -65,7 +72,7 @@ def test_only_a_bug_shows_raftsims_frames(pytester):
     found = failures(pytester)
     assert [name for name, text in found.items() if OWN_FRAME.search(text)] == ["test_bug"], found
     assert "nothing to verify" in found["test_virtual_fixture"]
-    for name in ("test_cluster", "test_property", "TestInRule.runTest", "TestAtEnd.runTest"):
+    for name in ("test_cluster", "test_property", "test_stopped_client", "TestInRule.runTest", "TestAtEnd.runTest"):
         assert re.search(r"E .*voters is \d \(n1, n2, n3.*\), expected 7", found[name]), found[name]
     assert '>           cluster.until({"voters": 7})' in found["test_cluster"]
 

@@ -14,7 +14,9 @@ from typing import Any, Final
 import pytest
 
 # Classes are recognized by name, because importing them is slow, and a mutant has its own copy of each.
-_REPORTED_FAILURES: Final = frozenset({"BadScenario", "ClusterError", "Ended", "InvariantBroken", "TargetError"})
+_REPORTED_FAILURES: Final = frozenset(
+    {"BadScenario", "ClusterError", "Ended", "InvariantBroken", "Stop", "TargetError"}
+)
 _RAFTSIM: Final = re.compile(r"raftsim(_\d+)?")
 _RUNNERS: Final = frozenset({"_pytest", "pluggy", "hypothesis", *sys.stdlib_module_names})
 

@@ -77,12 +77,12 @@ class TestedCluster(Cluster):
         return "" if self._program is None else self._program.ports.url(server)
 
     @contextmanager
-    def injecting(self, steps: Iterable[Step]) -> Iterator[None]:
+    def injecting(self, steps: Step | Iterable[Step]) -> Iterator[None]:
         """Run the steps in order, as `fault` does, while the block's client is in the middle of its requests.
 
         Their faults end with the block, or 10 seconds after the last step. Steps that aren't due by then are skipped.
         """
-        program, steps = self._started_program(), list(steps)
+        program, steps = self._started_program(), [steps] if isinstance(steps, dict) else list(steps)
         from raftsim.testing.virtual.concurrent_faults import ConcurrentFaults  # noqa: PLC0415 - imports aiohttp
 
         faults = ConcurrentFaults(program, self._context, self.try_step)
@@ -92,7 +92,7 @@ class TestedCluster(Cluster):
         finally:
             self._context.say("injecting  done")
         if steps:
-            self._recorder.add_step("injecting", "" if faults.count else "the block ended before any step could run")
+            self._recorder.add_step("injecting", faults.problem())
 
     def save_scenario(self, path: str | PathLike[str], comment: str = "") -> None:
         """Write the steps and requests so far to a scenario file. Raises ValueError if a file can't express the run."""

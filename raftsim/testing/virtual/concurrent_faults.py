@@ -24,10 +24,10 @@ _OUTAGE_S: Final = 10.0  # A program may rightly retry until the cluster is back
 
 
 class ConcurrentFaults:
-    """`try_step` runs a step, and returns whether it was possible. `count` is the number of steps that were."""
+    """`try_step` runs a step, and returns whether it was possible."""
 
     def __init__(self, program: ExampleProgram, context: RunContext, try_step: Callable[[Step], bool]) -> None:
-        self.count = 0
+        self._count = 0
         self._program = program
         self._context = context
         self._try_step = try_step
@@ -45,6 +45,12 @@ class ConcurrentFaults:
         finally:
             self._is_over = True
             thread.join()
+
+    def problem(self) -> str:
+        """Return why the steps didn't test the program, or "" if they did."""
+        if not self._count:
+            return "the block ended before any step could run"
+        return "" if self._program.requests.moments > self._first_moment else "no server got a request during the block"
 
     def _run(self, steps: list[Step]) -> None:
         try:
@@ -75,7 +81,7 @@ class ConcurrentFaults:
     def _strike(self, step: Step) -> None:
         table = self._context.fault_table
         earlier = set(table.rows)
-        self.count += self._try_step(step)
+        self._count += self._try_step(step)
         self._injected += [row for row in table.rows if row not in earlier]
 
     def _repair(self) -> None:

@@ -266,8 +266,28 @@ def test_injected_faults_end_and_others_stay():
             time.sleep(2)
         assert [name for name in cluster.names if cluster.status(name)] == ["n1", "n2"]
 
-    with pytest.warns(VacuousTestWarning, match="never took effect"), evidence_totals.collecting():
+    with pytest.warns(VacuousTestWarning, match="before any step could run"), evidence_totals.collecting():
         once(inject_nothing)
+    once(check)
+
+
+def test_faults_without_a_request_are_reported():
+    def only_sleep(cluster):
+        for _ in range(20):
+            with cluster.injecting([{"crash": "n1"}]):
+                time.sleep(1.1)
+
+    with pytest.warns(VacuousTestWarning, match="no server got a request"), evidence_totals.collecting():
+        once(only_sleep)
+
+
+def test_one_step_needs_no_list():
+    def check(cluster):
+        with cluster.injecting({"attempt": {"remove": "n3"}, "within": "2s"}):
+            requests.get(cluster.address + CONFIGURATION, timeout=1)
+            time.sleep(5)
+        assert "n3" not in cluster.configuration().members
+
     once(check)
 
 
