@@ -45,7 +45,7 @@ class Recording:
         head = dict(self._head)
         try:
             head |= {key: relative_to(directory, name_of(head[key])) for key in MACHINE_KEYS if key in head}
-            steps = [step() for step in self._steps]
+            steps = [_spelled_out(step()) for step in self._steps]
         except (ConfigError, FieldError, OverflowError, TypeError) as error:
             raise ValueError(str(error)) from None
         root = python_values.field_of(head, Notes())
@@ -55,3 +55,9 @@ class Recording:
             raise ValueError(f"a scenario can't be larger than {MAX_BYTES >> 10} KiB")
         parse(text, "")  # Requests aren't validated when they're sent.
         return text
+
+
+def _spelled_out(step: Step) -> Step:
+    """Make a partition keep its groups even if someone replaces the header, which names the file's format."""
+    is_implicit = isinstance(step.get("partition"), list) and "unlisted" not in step
+    return {**step, "unlisted": "together"} if is_implicit else step

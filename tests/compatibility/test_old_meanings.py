@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from raftsim.scenario import Cluster
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import read, write
 from raftsim.scenario.record_replay import replay, run_traced
@@ -40,6 +41,17 @@ def test_saved_partition_keeps_its_groups(header, value, old, new):
     assert f"partition {old}" in output_of(saved_earlier)
     assert f"partition {old}" in output_of(write(read(saved_earlier), [header]))  # as when it's shrunk again
     assert f"partition {new}" in output_of(write(read(text), [header]))
+
+
+def test_saved_program_keeps_its_groups_under_any_header(tmp_path):
+    saved_by_0_6 = "# Tuesday's outage\nname: program\ncluster: {nodes: 5}\nsteps:\n  - partition: [n1, n2]\n"
+    assert "partition n1 | n2 | n3 | n4 | n5" in output_of(saved_by_0_6)
+
+    cluster = Cluster.simulated(nodes=5)
+    cluster.partition(["n1", "n2"])
+    cluster.save_scenario(tmp_path / "saved.yaml")
+    _, name, rest = (tmp_path / "saved.yaml").read_text().partition("name:")
+    assert "partition n1 n2 | n3 n4 n5" in output_of(f"# Tuesday's outage\n{name}{rest}")
 
 
 def test_saved_counterexample_does_not_restart_a_running_server():

@@ -3,16 +3,20 @@
 import re
 from typing import Final
 
+from raftsim.scenario.language.problems import PROGRAM
+
 FORMAT_LINE: Final = "# Format: raftsim.scenario/2"  # ends the header comment of every saved scenario
 _OLD_FORMAT_LINE: Final = "# Format: raftsim.scenario/1"
 # How shrunk scenarios, saved property tests and programs, and recordings start
 _SAVED_HEADERS: Final = ("# Fails the '", "# To replay: raftsim run ", "# Recorded from ")
+_PROGRAM_LINE: Final = f"name: {PROGRAM}"  # marks a saved program whose author chose the header
 _OLD_RELEASE: Final = re.compile(r"0\.[0-6]\.")
 
 
 def has_old_format(text: str) -> bool:
     lines = text.splitlines()
-    return _OLD_FORMAT_LINE in lines or (text.startswith(_SAVED_HEADERS) and FORMAT_LINE not in lines)
+    was_saved = text.startswith(_SAVED_HEADERS) or (text.startswith("#") and _PROGRAM_LINE in lines)
+    return _OLD_FORMAT_LINE in lines or (was_saved and FORMAT_LINE not in lines)
 
 
 def as_run_by(version: str, text: str) -> str:
