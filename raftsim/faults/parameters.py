@@ -17,10 +17,11 @@ class Parameter:
 
 @dataclass(frozen=True)
 class Duration(Parameter):
-    """A number of seconds."""
+    """A number of seconds. `longest_s` replaces the usual limit, for a duration that no one has to wait for."""
 
     _: KW_ONLY
     may_be_infinite: bool = False
+    longest_s: float | None = None
 
 
 @dataclass(frozen=True)

@@ -8,6 +8,7 @@ from raftsim.faults.fault import Effect, EffectCount, Needs, ServerFault
 from raftsim.faults.parameters import Duration, Number, parameter
 
 MAX_RATE: Final = 1000.0
+_LONGEST_JUMP_S: Final = 100_000 * 3600.0
 
 
 class Clocks(Protocol):
@@ -40,7 +41,9 @@ class SkewClock(ClockFault):
         default=None,
         metadata=parameter(Number("rate", 1 / MAX_RATE, MAX_RATE, help="Run the clock at N times normal speed.")),
     )
-    jump_s: float = field(default=0.0, metadata=parameter(Duration("jump", help="Move the clock forward.")))
+    jump_s: float = field(
+        default=0.0, metadata=parameter(Duration("jump", longest_s=_LONGEST_JUMP_S, help="Move the clock forward."))
+    )
 
     @property
     def scope(self) -> Hashable:

@@ -55,7 +55,7 @@ def _syntax(parameter: Parameter) -> _Syntax:
         case Duration(may_be_infinite=True):
             return _Syntax(_duration_or_forever, one_of(schemas.DURATION, {"const": FOREVER}))
         case Duration():
-            return _Syntax(Field.duration_s, schemas.DURATION)
+            return _Syntax(partial(Field.duration_s, longest_s=parameter.longest_s), schemas.DURATION)
         case Integer():
             return _Syntax(partial(Field.integer, low=parameter.low, high=parameter.high), schemas.AMOUNT)
         case Number():

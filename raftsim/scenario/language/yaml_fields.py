@@ -149,14 +149,15 @@ class Field:
             raise self.problem(f"unknown value {quoted(word)}{self.hint(word, options)}")
         return word
 
-    def duration_s(self) -> float:
+    def duration_s(self, longest_s: float | None = None) -> float:
         """Parse a duration such as `150ms` or `1m30s` into seconds.
 
         `2x` means two election timeouts. A number without a unit is in seconds.
         """
         seconds = self._seconds()
-        if not 0 < seconds <= MAX_DURATION_S:
-            raise self.problem(f"must be greater than 0s and at most {MAX_DURATION_S / 60:g}m, got {self.show()}")
+        if not 0 < seconds <= (longest_s or MAX_DURATION_S):
+            limit = f"{longest_s / 3600:g}h" if longest_s else f"{MAX_DURATION_S / 60:g}m"
+            raise self.problem(f"must be greater than 0s and at most {limit}, got {self.show()}")
         return seconds
 
     def _seconds(self) -> float:
