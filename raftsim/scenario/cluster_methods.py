@@ -12,6 +12,7 @@ from raftsim.scenario.language import read_conditions
 from raftsim.scenario.language.argument_types import Duration, Servers
 from raftsim.scenario.language.attempt_steps import request_value
 from raftsim.scenario.language.condition_types import Condition
+from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.language.waiting import waiting
 from raftsim.scenario.language.yaml_output import duration
@@ -211,15 +212,13 @@ class ClusterMethods(FaultShorthand):
 
     async def _try_step(self, step: dict[str, Any]) -> bool:
         verb = next((key for key in step if key in VERBS), next(iter(step), ""))
-        outer, self._context.skips_ineffective_steps = self._context.skips_ineffective_steps, True
         try:
-            await self._execute(verb, step.get(verb), {key: value for key, value in step.items() if key != verb})
+            with self._context.skipping_ineffective_steps():
+                await self._execute(verb, step.get(verb), {key: value for key, value in step.items() if key != verb})
         except Ended as end:
             if end.verdict not in (INVALID, VACUOUS) or end.is_from_background:
                 raise
             return False
-        finally:
-            self._context.skips_ineffective_steps = outer
         return True
 
     # Waiting
@@ -240,9 +239,9 @@ class ClusterMethods(FaultShorthand):
         pause_s = _FIRST_PAUSE_S
         while True:
             await self._execute("until", condition, {} if within is None else {"within": within})
-            leader = context.last_view.leaders(excluded)[0]
-            if has_quorum(context.last_view, leader):
-                return leader
+            view = context.last_view  # Another thread may have replaced the one that had a leader.
+            if (leaders := view.leaders(excluded)) and has_quorum(view, leaders[0]):
+                return leaders[0]
             within = round((deadline - self.now - pause_s) / context.target.slack, 3)
             if within <= 0:
                 problem = f"no leader has a quorum after {context.limit(within_s)}"
@@ -427,7 +426,13 @@ class ClusterMethods(FaultShorthand):
         """Return the server to observe. That's no step, so it mustn't draw from the steps' random numbers."""
         if name in self._context.target.names:
             return name
-        return self._servers("follower:1" if name == "follower" else name)[0]
+        server, *others = self._servers("follower:1" if name == "follower" else name)
+        if others:
+            raise BadScenario.because(f"expected one server, but {name!r} selects {len(others) + 1} servers")
+        return server
+
+    def _host(self, name: str) -> str:
+        return name if name in self._parser.other_hosts else self._server(name)
 
     def _servers(self, servers: Servers) -> tuple[str, ...]:
         self._context.target.discard_statuses()

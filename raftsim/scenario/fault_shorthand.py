@@ -1,5 +1,6 @@
 """Python's shorter ways to write fault steps, such as `disk("n1", fail="sync")`. Each only builds a step's value."""
 
+from abc import abstractmethod
 from collections.abc import Collection, Mapping
 from math import inf
 from typing import Any, Final, Literal, TypedDict, Unpack
@@ -52,8 +53,11 @@ class FaultShorthand(ClusterSteps):
     ) -> None:
         """Partition the network, as in `partition(["n1", "n2"], ["n3"])`. Unlisted servers form one more group.
 
-        A single argument is the step's value, so it can also be a list of groups or a shape such as `"halves"`.
+        Each argument is a group. A single argument is the step's value, so it can also be a list of groups or a shape
+        such as `"halves"`.
         """
+        if len(groups) > 1:  # In the step's value, a list of names would be one group.
+            groups = tuple([group] if isinstance(group, str) else group for group in groups)
         listed: list[Any] = [group if isinstance(group, str | Mapping | set) else list(group) for group in groups]
         options = {} if unlisted is None else {"unlisted": unlisted}
         super().partition(listed[0] if len(listed) == 1 else listed, **options)
@@ -94,7 +98,8 @@ class FaultShorthand(ClusterSteps):
         delay = tuple(each or _SHORTEST_DELAY_S for each in (delay_s if isinstance(delay_s, tuple) else (delay_s,) * 2))
         keys = {"delay": delay, "loss": loss}
         if not isinstance(a, dict):
-            super().link({"from": [a, b], "to": [a, b], **keys})
+            ends = [self._host(a), self._host(b)]  # The step would select a random follower for each of its keys.
+            super().link({"from": ends, "to": ends, **keys})
         elif b or keys != _USUAL_LINK:
             raise TypeError("pass link() either a step's value or two hosts")
         else:
@@ -109,6 +114,10 @@ class FaultShorthand(ClusterSteps):
         """
         servers = self._block(self._execute(*_step_for(fault, name, parameters), {}))
         return servers[0] if name else ""
+
+    @abstractmethod
+    def _host(self, name: str) -> str:
+        """Return the name of the one server or client host that `name` stands for."""
 
 
 def fault_keys(value: Mapping[str, object]) -> dict[str, object]:

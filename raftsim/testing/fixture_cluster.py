@@ -13,11 +13,12 @@ from raftsim.scenario.cluster_methods import ClusterMethods
 from raftsim.scenario.fault_shorthand import fault_keys
 from raftsim.scenario.language.argument_types import Duration, Servers
 from raftsim.scenario.model.deletions import Deletions, DeletionSource
+from raftsim.scenario.model.history_check import check_periods
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Target, TargetError
 from raftsim.scenario.steps import run_phases
 from raftsim.scenario.steps.basic_actions import expect
-from raftsim.scenario.steps.final_checks import Verify
+from raftsim.scenario.steps.final_checks import Verify, finish_batches
 from raftsim.scenario.steps.inject_and_repair import ClearFaults
 from raftsim.scenario.steps.run_context import Ended, OnOutput, RunContext
 from raftsim.scenario.steps.run_report import LIVENESS, Report
@@ -116,6 +117,7 @@ class FixtureCluster(ClusterMethods):
 
     async def _verify_own_requests(self, within_s: float) -> None:
         """Run the `verify` step, allowing for new values that the program wrote."""
+        await finish_batches(self._context)
         paths = self._requests.written_paths()
         if not paths:
             raise TargetError("nothing to verify, because no write() was acknowledged")
@@ -123,9 +125,10 @@ class FixtureCluster(ClusterMethods):
             outcome = await self._read(path, within_s)
             if outcome.kind != OK:
                 raise self._context.violated(f"can't read {path} to verify it: {outcome.reason}")
-        result = check.linearizable(self._requests.without_foreign_values(), check.Map())
-        if result.verdict != check.OK:
-            raise self._context.violated(f"verification failed: {result}")
+        history = sorted(self._requests.without_foreign_values(), key=lambda operation: operation.called)
+        for result in check_periods(history, self._context.server_groups.history.restores):
+            if result.verdict != check.OK:
+                raise self._context.violated(f"verification failed: {result}")
 
     async def _finish(self) -> list[str]:
         """Run the checks that end a test, and return a message for each fault that had no effect. Raises Ended."""

@@ -5,7 +5,10 @@ import inspect
 import re
 import subprocess
 import sys
+import time
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
 
 import pytest
 
@@ -109,6 +112,76 @@ def test_partition_takes_groups_in_any_form(groups):
     assert in_both(cuts, nodes=5) == ({frozenset((a, b)) for a in ("n1", "n2") for b in ("n3", "n4", "n5")},) * 2
 
 
+def test_each_argument_of_partition_is_a_group():
+    def cuts(cluster):
+        cluster.partition("n1", "n2")
+        (row,) = cluster._context.fault_table.of(Cut)
+        return len(row.fault.targets)
+
+    assert in_both(cuts) == (6, 6)
+
+
+def test_link_joins_exactly_two_hosts():
+    def changed_links(cluster):
+        for _ in range(5):
+            cluster.link("leader", "follower", loss=1)
+            (row,) = cluster._context.fault_table.rows
+            (a, b), other_direction = row.fault.targets
+            assert other_direction == (b, a)
+            cluster.heal()
+        with pytest.raises(BadScenario, match="'all' selects 5 servers"):
+            cluster.link("n1", "all", loss=1)
+
+    in_both(changed_links, nodes=5)
+
+
+def test_clock_can_jump_by_days():
+    assert in_both(lambda cluster: cluster.clock("n1", jump_s=timedelta(days=30))) == ("n1", "n1")
+
+
+def test_forgotten_await_fails_the_run():
+    async def main(cluster):
+        cluster.check({"voters": 9})
+        await cluster.write("a", "b")
+
+    with pytest.raises(RuntimeError, match=r"test_one_interface.py:\d+: check\(\) was never awaited"):
+        simulate(main)
+
+
+def test_canceled_call_counts_as_awaited():
+    async def main(cluster):
+        task = asyncio.create_task(cluster.write("a", "b"))
+        task.cancel()
+        return await cluster.value("a")
+
+    assert simulate(main) is None
+
+
+def test_concurrent_steps_keep_their_own_meanings():
+    async def main(cluster):
+        generated = asyncio.create_task(cluster.fault({"run": "1s"}))
+        await asyncio.sleep(0.1)
+        killed = cluster.kill("n1"), cluster.kill("n1")  # Only a generated step is impossible without an effect.
+        await generated
+        return killed
+
+    assert simulate(main, require_effects=False) == ("n1", "n1")
+
+
+def test_fixture_verifies_background_writes_and_allows_for_a_restore():
+    async def main(cluster):
+        await cluster.put(20, wait=False)
+        await cluster.verify()
+        await cluster.write("a", "saved")
+        await cluster.save("backup")
+        await cluster.write("a", "discarded")
+        await cluster.restore("backup")
+        await cluster.verify()
+        return await cluster.value("a")
+
+    assert simulate(main) == "saved"
+
+
 def test_observations_and_keywords():
     def observe(cluster):
         assert cluster.status("leader")["role"] == "leader"
@@ -182,3 +255,24 @@ def test_live_cluster_has_urls():
         with opener.open(f"{cluster.address}/v1/status/leader", timeout=30) as response:
             assert cluster.rpc_address("n1") in response.read().decode()
         assert [status.role for status in cluster.status()] == ["leader"]
+
+
+@pytest.mark.live
+@pytest.mark.integration
+@pytest.mark.raftsim(in_process=True)
+def test_threads_share_a_live_cluster(raftsim_cluster, monkeypatch):
+    read_status = raftsim_cluster._target._status
+
+    def read_slowly(name):  # so that the threads' polls overlap
+        time.sleep(0.01)
+        return read_status(name)
+
+    monkeypatch.setattr(raftsim_cluster._target, "_status", read_slowly)
+
+    def use(number):
+        if number % 10 == 0:
+            raftsim_cluster.clock("n1")
+        return raftsim_cluster.address
+
+    with ThreadPoolExecutor(4) as threads:
+        assert set(threads.map(use, range(40))) <= {*map(raftsim_cluster.http_address, raftsim_cluster.names)}

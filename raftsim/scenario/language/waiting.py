@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Coroutine
 from functools import wraps
+from inspect import markcoroutinefunction
 from typing import Any, Concatenate, Protocol, cast, overload
 
 from raftsim.scenario.steps.coroutines import run_until_complete
@@ -22,7 +23,10 @@ class Awaited:
         super().__init_subclass__()
         for name in dir(cls):
             if coroutine := getattr(getattr(cls, name, None), "coroutine", None):
-                setattr(cls, name, coroutine)
+                setattr(cls, name, awaited(coroutine))
+
+    def _expect_await(self, call: Coroutine[Any, Any, Any], /) -> None:
+        """Observe a call, which does nothing until it's awaited."""
 
 
 class Waiting[**P, R](Protocol):
@@ -39,6 +43,19 @@ def waiting[**P, R](coroutine: Callable[Concatenate[Any, P], Coroutine[Any, Any,
     method = blocking(coroutine)
     method.__dict__["coroutine"] = coroutine
     return cast("Waiting[P, R]", method)
+
+
+def awaited[Method: Callable[..., Coroutine[Any, Any, Any]]](coroutine: Method) -> Method:
+    """Define a coroutine method of an `Awaited` cluster."""
+
+    @markcoroutinefunction
+    @wraps(coroutine)
+    def method(cluster: Awaited, /, *args: Any, **kwargs: Any) -> Coroutine[Any, Any, Any]:
+        call = coroutine(cluster, *args, **kwargs)
+        cluster._expect_await(call)
+        return call
+
+    return cast("Method", method)
 
 
 def blocking[R](coroutine: Callable[..., Coroutine[Any, Any, R]]) -> Callable[..., R]:

@@ -10,6 +10,7 @@ from math import inf
 from pathlib import Path
 from subprocess import DEVNULL, PIPE, Popen
 from tempfile import TemporaryDirectory
+from threading import Lock
 from typing import cast
 
 from raftsim.agent.config_values import MAX_SERVERS
@@ -109,6 +110,7 @@ class LiveTarget:
         self._statuses: dict[str, ServerStatus | None] = {}
         self._status_reads: dict[str, Future[ServerStatus | None]] = {}  # those whose results haven't been used
         self._polled = 0.0  # when the statuses were last polled
+        self._polling = Lock()  # A test may use its cluster from several threads, as in a `threading.Timer`.
         self.snapshot_loads = SnapshotLoads()
         self.meter = faults.meter
         self.meter.started = time.monotonic() if started is None else started
@@ -145,6 +147,10 @@ class LiveTarget:
         return self.meter.now()
 
     def statuses(self) -> Mapping[str, ServerStatus | None]:
+        with self._polling:
+            return self._current_statuses()
+
+    def _current_statuses(self) -> Mapping[str, ServerStatus | None]:
         started = time.monotonic()
         is_stale = started - self._polled > self._poll_s  # any status may have changed during a long call
         if is_stale:
@@ -159,7 +165,8 @@ class LiveTarget:
         return statuses
 
     def discard_statuses(self) -> None:
-        self._polled = -inf
+        with self._polling:
+            self._polled = -inf
 
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
         return poll_until(predicate, limit_s, POLL_S)

@@ -40,7 +40,7 @@ class Durable:
     on: Selector | None = None
 
     async def execute(self, context: RunContext) -> None:
-        await _finish_batches(context)
+        await finish_batches(context)
         if context.target.samples is not None:
             await _check_commands_durable(context)
             return
@@ -147,7 +147,7 @@ class Verify:
             context.default_within_s = usual_s
 
     async def _verify(self, context: RunContext) -> None:
-        await _finish_batches(context)
+        await finish_batches(context)
         clients = context.server_groups.history.client_results.values()
         if not context.requests.has_acknowledged_write() and not any(results.acked(0.0) for results in clients):
             raise Ended(INVALID, "'verify' has nothing to verify, because no write was acknowledged")
@@ -324,7 +324,7 @@ def _resume_clients(context: RunContext) -> None:
         results.resume()
 
 
-async def _finish_batches(context: RunContext) -> None:
+async def finish_batches(context: RunContext) -> None:
     if not await context.wait(lambda _: context.batches.done, context.default_within_s):
         for batch in context.batches:
             batch.give_up(context.target.meter.give_up)

@@ -2,6 +2,8 @@
 
 import re
 from collections.abc import Callable, Iterable
+from contextlib import AbstractContextManager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
@@ -44,6 +46,9 @@ from raftsim.server.status_types import ServerStatus
 from raftsim.trace.timeline.figures import Figures
 
 _BINDING: Final = " (as %s)"
+# A test's tasks and threads can run steps at the same time, so the state of the current step isn't in `RunContext`.
+_announced: Final[ContextVar[tuple[str, ...]]] = ContextVar("announced", default=())
+_skips_ineffective_steps: Final = ContextVar("skips_ineffective_steps", default=False)
 OnOutput = Callable[["Line"], None]
 OnState = Callable[
     [float, int, ObservedState], None
@@ -78,11 +83,9 @@ class RunContext:
         self.attempted_changes: list[CallTicket] = []  # the membership requests that may still be pending
         self.on_attempt: Callable[[str, str, str], None] = lambda *_: None  # takes the request, result, and reason
         self.on_unawaited: Callable[[str, Ticket], None] = lambda *_: None  # for an attempt with `wait: false`
-        self.announced: tuple[str, ...] = ()  # the servers in the last call to `announce`
         self.removal_count = 0
         self.unwanted: set[str] = set()  # removed servers that a real product may add back without being asked
         self.vacuous: list[str] = []  # messages about faults that had no effect
-        self.skips_ineffective_steps = False  # see `no_effect`
         self.holds: dict[str, Held] = {}
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
         self.snapshots: dict[str, SavedState] = {}
@@ -105,6 +108,15 @@ class RunContext:
         self._view = ObservedState({}, self._names_by_id, self.server_groups)  # the latest observation
         self._configured = 0, frozenset[str]()  # index and members of the latest committed configuration seen
         self._wiped_ids: set[str] = set()
+
+    @property
+    def announced(self) -> tuple[str, ...]:
+        """The servers in this task's last call to `announce`."""
+        return _announced.get()
+
+    @announced.setter
+    def announced(self, servers: tuple[str, ...]) -> None:
+        _announced.set(servers)
 
     @property
     def is_live(self) -> bool:
@@ -330,12 +342,16 @@ class RunContext:
             raise Ended(INVALID, problem, state=view.describe(), advice=advice)
         return servers
 
+    def skipping_ineffective_steps(self) -> AbstractContextManager[object]:
+        """Return a block in which `no_effect` ends a step."""
+        return _skips_ineffective_steps.set(True)
+
     def no_effect(self, problem: str) -> None:
         """Report that a step can't change anything, such as killing a server that's down.
 
-        This makes the run vacuous. With `skips_ineffective_steps`, it ends the step as impossible instead.
+        This makes the run vacuous. Inside `skipping_ineffective_steps`, it ends the step as impossible instead.
         """
-        if self.skips_ineffective_steps:
+        if _skips_ineffective_steps.get():
             raise Ended(INVALID, problem)
         self.vacuous.append(problem)
 

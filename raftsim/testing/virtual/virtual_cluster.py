@@ -6,10 +6,11 @@ from collections.abc import Callable, Coroutine, Mapping
 from functools import partial
 from typing import Any
 
+from raftsim.base.vacuous_warning import users_location
 from raftsim.replicated.calls import Call, RemoteMethod
 from raftsim.scenario.fault_shorthand import fault_keys
 from raftsim.scenario.language.argument_types import Duration
-from raftsim.scenario.language.waiting import Awaited
+from raftsim.scenario.language.waiting import Awaited, awaited
 from raftsim.scenario.model.call_outcome import CallOutcome
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.steps.attempts import AttemptRequest, AttemptWatch
@@ -35,6 +36,7 @@ class VirtualCluster(Awaited, FixtureCluster):
         self._target = target
         self._schedule = schedule
         self._parser.other_hosts = (CLIENT,)
+        self._calls: list[tuple[Any, tuple[str, int]]] = []  # coroutines that may not have started, and their callers
 
     def after(self, seconds: Duration, action: Callable[..., object], *args: Any) -> None:
         """Call `action(*args)` after `seconds` of virtual time, even if the program is in a blocking call.
@@ -49,12 +51,14 @@ class VirtualCluster(Awaited, FixtureCluster):
 
     # A `waiting` method can't have type parameters, so these two are written out.
 
+    @awaited
     async def call[**P, R](  # type: ignore[override]
         self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs
     ) -> CallOutcome[R]:
         """Call a command or query of a `Replicated` class, as in `call(Bank.balance, "alice")`."""
         return await self.send(Call(method, *args, **kwargs))
 
+    @awaited
     async def send[R](  # type: ignore[override]
         self, call: Call[R], within: Duration | None = None, *, via: str | None = None
     ) -> CallOutcome[R]:
@@ -68,7 +72,22 @@ class VirtualCluster(Awaited, FixtureCluster):
     def _end(self) -> list[str]:
         """Run `_finish`. This takes time, so the program's tasks must have ended."""
         self._target.has_program = False
+        self._require_awaits()
         return self._block(self._finish())
+
+    def _expect_await(self, call: Coroutine[Any, Any, Any], /) -> None:
+        while self._calls and _has_started(self._calls[-1][0]):
+            self._calls.pop()
+        self._calls.append((call, users_location()))
+
+    def _require_awaits(self) -> None:
+        """Fail a test that would pass without one of its faults or checks, where Python would only warn."""
+        forgotten = [(call, location) for call, location in self._calls if not _has_started(call)]
+        for call, _ in forgotten:
+            call.close()
+        if forgotten:
+            call, (file, line) = forgotten[0]
+            raise RuntimeError(f"{file}:{line}: {call.__name__}() was never awaited, so it didn't run")
 
     def _url(self, server: str) -> str:
         return self._ports.url(server)
@@ -97,3 +116,7 @@ class VirtualCluster(Awaited, FixtureCluster):
             if timeout.expired():
                 return False
             raise
+
+
+def _has_started(call: Coroutine[Any, Any, Any]) -> bool:
+    return inspect.getcoroutinestate(call) != inspect.CORO_CREATED
