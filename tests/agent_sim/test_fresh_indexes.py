@@ -144,6 +144,19 @@ def test_previous_release_is_told_to_upgrade_before_it_joins_a_recovered_cluster
         assert len(world.status("n1")["configuration"]["servers"]) == 1
 
 
+def test_previous_release_stays_out_of_a_recovered_cluster_when_an_operator_joins_it():
+    with AgentWorld(1) as world:
+        settle(world)
+        recover(world, "n1")
+        read(world, "n1")
+        world.add("n2", {"raftsim.peer_protocol": 10, "server.server_join.retry_join": [world.rpc_address("n1")]})
+        world.run(1)
+        response = request(world, "n1", f"/v1/agent/join?address={world.rpc_address('n2')}", "PUT")
+        world.run(5)
+        assert "needs peer protocol 11" in response["error"]
+        assert len(world.status("n1")["configuration"]["servers"]) == 1
+
+
 def test_agent_does_not_start_with_a_protocol_that_needs_an_earlier_release():
     with AgentWorld(1, config={"raftsim.peer_protocol": 9}) as world:
         world.run(1)

@@ -2,6 +2,7 @@
 
 from typing import Any, Final
 
+from raftsim import __version__
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.packing import pack, unpack
 from raftsim.raft.errors import ProtocolViolation
@@ -29,9 +30,9 @@ def require_recent_release(info: PeerInfo) -> None:
     """Raise OldPeer if the server can't share a cluster with this release."""
     if info.is_too_old:
         raise OldPeer(
-            f"{printable(info.name)} runs a release before {OLDEST_RELEASE}, so it can't connect to servers with a "
-            f"later release than that. Upgrade every server to {OLDEST_RELEASE} first, or stop all servers and upgrade "
-            "them together"
+            f"{printable(info.name)} runs a release before {OLDEST_RELEASE}, which can't share a cluster with "
+            f"{__version__}. Upgrade every server to {OLDEST_RELEASE} first, or stop all servers and upgrade them "
+            "together"
         )
 
 
