@@ -141,7 +141,7 @@ class DiscoveryPort:
         self._retry_early = False
         resolved = await asyncio.gather(*map(self._resolve, to_try))
         addresses = sorted(set(discovery.others).union(*resolved))
-        problems = await asyncio.gather(*map(self._try_query, addresses))
+        await asyncio.gather(*map(self._try_query, addresses))
         self.update(discovery.searched)
         if retry_due:
             self._tries += 1
@@ -151,8 +151,7 @@ class DiscoveryPort:
         has_found_cluster = discovery.waits_for_leader and not self._waited_for_leader
         self._waited_for_leader = discovery.waits_for_leader
         if retry_due or has_found_cluster:
-            for message in (*filter(None, problems), discovery.waits_for):
-                self._on_progress(message)
+            self._on_progress(discovery.waits_for)
         if not discovery.others and self._should_give_up(max_tries):
             return  # there's no next attempt to wait for
         wait_s = ROUND_S if discovery.others else self._next_try - loop.time()
@@ -194,8 +193,8 @@ class DiscoveryPort:
             self._record_view(response.view, address, indirect=indirect)
         return self._discovery.ineligible_reason_for(response.view.info.name)
 
-    async def _try_query(self, address: str) -> str:
-        """Query a server. Return an error message if either server rejects the other, and "" otherwise."""
+    async def _try_query(self, address: str) -> None:
+        """Query a server, and record the reason if either server rejects the other."""
         try:
             await self._dialer.prepare(address)
             async with asyncio.timeout(_REQUEST_TIMEOUT_S):  # a paused server must not hold up the decision
@@ -205,12 +204,11 @@ class DiscoveryPort:
             if self._discovery.rejections.get(address) != str(error):
                 self._warnings.warn(address, str(error))
             self._discovery.rejections[address] = str(error)
-            return f"{address}: {error}"
+            return
         except OSError as error:
             _logger.debug("can't query %s: %s", address, str(error) or type(error).__name__)
             self.update(partial(self._discovery.unreachable, address))
         self._discovery.rejections.pop(address, None)
-        return ""
 
     def _record_view(self, view: DiscoveryView, queried_address: str, *, indirect: bool) -> None:
         if self._regions is not None:

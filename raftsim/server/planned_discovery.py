@@ -101,8 +101,7 @@ class PlannedDiscovery(Discovery):
         met_ids = {view.info.id for view in self._planned_views()} | {self._own_info.id}
         missing = [server.address for server in self._plan.servers if server.id not in met_ids]
         awaited = [address for address in missing if address not in self.unresolved]
-        rejections = [f"{address}: {self.rejections[address]}" for address in sorted(self.rejections)]
-        parts = [describe_found_servers(len(met_ids), len(self._planned), awaited), *rejections]
+        parts = [describe_found_servers(len(met_ids), len(self._planned), awaited)]
         if unanswered := sorted(self._unanswered_members.difference(missing)):
             parts.append(
                 f"waiting for a response from {', '.join(unanswered)}, which contacted this server from an existing "

@@ -182,7 +182,8 @@ async def test_rejection_is_reported_until_it_stops(search: Search, error: type[
     await search.start()
     await asyncio.sleep(1)
     assert search.discovery.rejections == {LISTED: "wrong key"}
-    assert f"{LISTED}: wrong key" in search.progress[0]
+    assert search.progress[0] == [search.discovery.waits_for]  # The status and `raftsim why` show the same text.
+    assert f"{LISTED}: wrong key" in search.discovery.waits_for
     search.responses.clear()
     await asyncio.sleep(30)
     assert search.discovery.rejections == {}
