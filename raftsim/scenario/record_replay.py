@@ -8,6 +8,7 @@ from raftsim.agent.import_state_machine import NamedMachine, absolute
 from raftsim.scenario.language.load import PROGRAM, parse, resolve_vary
 from raftsim.scenario.language.saved_format import as_run_by
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.old_protocols import protocol_problem
 from raftsim.scenario.runner import ScenarioRunner, run_simulated
 from raftsim.scenario.steps.run_context import OnOutput, OnState
 from raftsim.scenario.steps.run_report import Report
@@ -60,6 +61,8 @@ def replay(
                 f"{path}:1: error: can't replay a trace recorded from a program. Run {header.file} again instead"
             )
         scenario = parse(as_run_by(header.version, header.scenario), header.file)
+        if problem := protocol_problem(resolve_vary(scenario, header.seed)):
+            raise BadTrace(f"{path}:1: error: {problem}")
         if scenario.previous_machine is not None:  # `machine` only allows one of the two classes to run.
             raise BadTrace(
                 f"{path}:1: error: can't replay a trace that has previous_machine. Run its scenario again instead"

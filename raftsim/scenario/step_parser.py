@@ -5,7 +5,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final
 
-from raftsim.base.tiers import AGENT
 from raftsim.scenario.language import python_values
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.problems import PROGRAM, BadScenario, FieldError
@@ -38,7 +37,7 @@ class StepParser:
             step, field = self.parse(lambda field, names: (read_step(field, names), field), document)
         if self._is_live:
             require_live_support(replace(self._scenario, steps=(step,)))
-        elif self._scenario.tier == AGENT and (problem := tier_problem(replace(self._scenario, steps=(step,)))):
+        elif problem := tier_problem(replace(self._scenario, steps=(step,))):
             raise TargetError(problem)
         return step, field
 

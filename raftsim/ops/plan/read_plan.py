@@ -16,6 +16,7 @@ from raftsim.scenario.language.read_steps import ATTEMPT_VERBS
 from raftsim.scenario.language.yaml_output import Document, read
 from raftsim.scenario.library import find
 from raftsim.scenario.load_by_name import bad_input
+from raftsim.scenario.old_protocols import protocol_problem
 
 
 def read_plan(file: str, do: str, on_hint: Callable[[str], None] = lambda _: None) -> Plan:
@@ -29,7 +30,10 @@ def read_plan(file: str, do: str, on_hint: Callable[[str], None] = lambda _: Non
             raise Failure(f"{file}: a Python scenario has no steps to check", code=BAD_INPUT)
         text = text_of(str(path))
         plan = _typed_plan(text, name, do, on_hint) if do else plan_of(_document(parse(text, name).text))
-        for step in parse(plan.scenario(plan.steps), name).steps:
+        scenario = parse(plan.scenario(plan.steps), name)
+        if problem := protocol_problem(scenario):
+            raise bad_input([f"{name}: error: {problem}"], "nothing ran")
+        for step in scenario.steps:
             if step.verb in ATTEMPT_VERBS:
                 hint = "Every step in a plan must succeed, so use steps such as 'remove' and 'check'."
                 raise Failure(f"a plan can't contain {step.verb!r}", hint, code=BAD_INPUT)
