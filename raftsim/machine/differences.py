@@ -29,7 +29,7 @@ def state_difference(machine: Machine, actual: bytes, expected: bytes) -> str:
     decoders: list[Callable[[bytes], Any]] = [json.loads, partial(msgpack.unpackb, strict_map_key=False)]
     for decode in decoders if adapter is None else [adapter.read_snapshot]:
         with suppress(ValueError, TypeError, RecursionError):
-            if difference := _difference("state" if adapter is None else "", decode(actual), decode(expected)):
+            if difference := value_difference("state" if adapter is None else "", decode(actual), decode(expected)):
                 return difference
     shared = min(len(actual), len(expected))
     offset = next((offset for offset in range(shared) if actual[offset] != expected[offset]), shared)
@@ -50,7 +50,7 @@ def fingerprint_difference(adapter: Adapter | None, actual: bytes | None, expect
     if adapter is None or actual is None or expected is None or actual == expected:
         return ""
     try:
-        return _difference("", adapter.read_fingerprint(actual), adapter.read_fingerprint(expected))
+        return value_difference("", adapter.read_fingerprint(actual), adapter.read_fingerprint(expected))
     except USER_ERRORS:
         return ""
 
@@ -76,7 +76,8 @@ def result_text(machine: Machine, result: object) -> str:
     return repr(result) if adapter is None else adapter.show_result(result)
 
 
-def _difference(path: str, actual: Any, expected: Any) -> str:
+def value_difference(path: str, actual: Any, expected: Any) -> str:
+    """Describe the first difference between two nested values, or return ""."""
     if repr(actual) == repr(expected):  # Unlike `==`, this notices the order of keys, and treats NaN as equal.
         return ""
     if isinstance(actual, list) and isinstance(expected, list):
@@ -88,7 +89,7 @@ def _difference(path: str, actual: Any, expected: Any) -> str:
         if key not in actual or key not in expected:
             has, should_have = (_shortened(side[key]) if key in side else "missing" for side in (actual, expected))
             return f"{inner} is {has} instead of {should_have}"
-        if difference := _difference(inner, actual[key], expected[key]):
+        if difference := value_difference(inner, actual[key], expected[key]):
             return difference
     return f"the order of {path} is {_shortened(list(actual))} instead of {_shortened(list(expected))}"
 

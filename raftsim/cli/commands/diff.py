@@ -7,6 +7,7 @@ from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command
 from raftsim.cli.printing.results import result_line, trace_event
 from raftsim.cli.printing.terminal import Style, show, styled
+from raftsim.cli.printing.trace_difference import show_hidden_field
 from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.comparison import first_difference
 from raftsim.trace.file import TraceReader
@@ -59,6 +60,7 @@ def diff(*, a: str, b: str) -> int:
                 continue
             for event in _with_causes(a, differing, chain):
                 print(trace_event(event_line(event, server_names)))
+        show_hidden_field(difference, names[0], "second")
     return DIFFERENT
 
 

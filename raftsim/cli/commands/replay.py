@@ -2,6 +2,7 @@
 
 import click
 
+from raftsim import __version__
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.base.input.error_list import abridged
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
@@ -11,6 +12,7 @@ from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.results import result_line
 from raftsim.cli.printing.terminal import show
+from raftsim.cli.printing.trace_difference import show_hidden_field
 from raftsim.scenario import record_replay
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.swarm_plans import is_swarm_plan
@@ -35,16 +37,15 @@ def replay(*, file: str, machine: str) -> int:
     try:
         with bad_traces():
             with TraceReader(file) as trace:
-                mutant = trace.header.mutant
+                mutant, origin = trace.header.mutant, _origin(trace.header.version)
                 is_plan = is_swarm_plan(trace.header.scenario)
             if mutant and mutant not in CATALOGUE:
-                raise Failure(
-                    f"{file}: this version of raftsim has no mutant named {printable(mutant)!r}", code=BAD_INPUT
-                )
+                problem = f"{file}: this version of raftsim has no mutant named {printable(mutant)!r}"
+                raise Failure(problem, origin, code=BAD_INPUT)
             if is_plan:
-                header, report, difference = replay_plan(file, machine)
+                _, report, difference = replay_plan(file, machine)
             else:
-                header, report, difference = record_replay.replay(file, mutant_runner(mutant), machine)
+                _, report, difference = record_replay.replay(file, mutant_runner(mutant), machine)
             names = Names.of(file)
     except BadScenario as error:
         raise Failure("\n".join(abridged(error.lines())), code=BAD_INPUT) from None
@@ -56,5 +57,13 @@ def replay(*, file: str, machine: str) -> int:
     print(result_line("DIFFERS", f"{title}, starting at this event:", margin=8))
     for label, record in (("recorded", difference.left), ("replayed", difference.right)):
         show(f"{label:9}{'(end of run)' if record is None else event_line(record, names)}", hanging=" " * 28)
-    print(f"The trace was recorded by raftsim {printable(header.version)}.")
+    show_hidden_field(difference, names, "replayed")
+    show(origin)
     return DIFFERENT
+
+
+def _origin(version: str) -> str:
+    recorded = f"The trace was recorded by raftsim {printable(version)}."
+    if version == __version__:
+        return recorded
+    return f"{recorded} Another version may give a different run, so replay it with that version."

@@ -41,3 +41,10 @@ def test_diff_reports_a_shorter_trace(crash: str, tmp_path: Path, capsys: pytest
     shorter.write_bytes(b"".join(lines[:-1]) + json.dumps(ending).encode() + b"\n")
     assert main(["diff", crash, str(shorter)]) == 1
     assert capsys.readouterr().out.splitlines()[-1] == "(end of trace)"
+
+
+def test_diff_names_a_field_that_the_event_line_omits(crash, tmp_path, capsys):
+    other = tmp_path / "other.jsonl"
+    other.write_bytes(gzip.decompress(Path(crash).read_bytes()).replace(b'"founder":false', b'"founder":true', 1))
+    assert main(["diff", crash, str(other)]) == 1
+    assert "The second event's fields['hard']['founder'] is True instead of False." in capsys.readouterr().out

@@ -13,6 +13,7 @@ from raftsim.scenario.simulated import sim_target
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
+from tests.compatibility.stored import LATEST
 
 
 def test_replay_works_without_the_scenario_file(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
@@ -31,6 +32,14 @@ def test_replay_shows_the_first_different_event(
     assert re.match(r"recorded +0\.5\d\ds +\d+  n\d ", lines[1])
     assert re.match(r"replayed +0\.5\d\ds +\d+  n\d ", lines[2])
     assert lines[3].startswith("The trace was recorded by raftsim ")
+
+
+def test_replay_of_an_earlier_release_names_the_field_and_the_version_to_use(capsys):
+    trace = LATEST / "failover.jsonl.gz"
+    assert main(["replay", str(trace)]) == 1
+    output = " ".join(capsys.readouterr().out.split())
+    assert re.search(r"The replayed event's fields\S+\['incarnation'\] is \d+ instead of 0", output)
+    assert output.endswith("Another version may give a different run, so replay it with that version.")
 
 
 def test_replay_with_a_different_length(
