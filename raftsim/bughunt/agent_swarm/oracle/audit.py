@@ -66,8 +66,7 @@ class Audit:
     def _check_session(self, version: Version, data: bytes) -> None:
         if data.startswith((REGISTER_PREFIX, BOUND_REGISTER_PREFIX)):
             earlier = self._registrations[version.result["value"]]
-            # The servers only promise unique IDs once they know that no member runs an earlier release.
-            if earlier and (data.startswith(BOUND_REGISTER_PREFIX) or version.ledger.parent is not None):
+            if earlier:
                 self._fail(results.SESSIONS, version, f"issued the same session ID as {earlier[0]}")
             earlier.append(version)
         elif data.startswith(_SESSION_COMMAND_PREFIX):
