@@ -312,7 +312,8 @@ class ClusterMethods(FaultShorthand):
     def status(self) -> list[NodeStatus]: ...
     @overload
     def status(self, name: str) -> ServerStatus | None: ...
-    def status(self, name: str | None = None) -> list[NodeStatus] | ServerStatus | None:
+    # The quotes let `inspect.signature` work, although NodeStatus is imported lazily.
+    def status(self, name: str | None = None) -> "list[NodeStatus] | ServerStatus | None":  # noqa: UP037
         """Return a server's GET /v1/raftsim/status, or None if it isn't responding. Without a name, list all servers.
 
         Each item in the list has a server's `name`, `process`, `role`, `term`, and `membership`, and that status as

@@ -55,13 +55,17 @@ def _name(parameter: Mapping[str, str], document: Any) -> str:
 
 def python_names() -> Interface:
     """The parameters of each name in the Python API reference."""
+    return {name: python_parameters(value) for name, value in python_objects().items()}
+
+
+def python_objects() -> dict[str, Any]:
     objects = {}
     for module in MODULES:
         for name, value in public_objects(module).items():
             objects[f"{module}:{name}"] = None if name in PRIVATE_CONSTRUCTORS else value
             if inspect.isclass(value):
                 objects |= {f"{module}:{name}.{member}": getattr(value, member) for member in _members(value)}
-    return {name: python_parameters(value) for name, value in objects.items()}
+    return objects
 
 
 def _members(cls: type) -> list[str]:

@@ -1,10 +1,11 @@
 """This version has the commands, options, routes, parameters, and Python names of the latest release."""
 
+import inspect
 import sys
 
 import pytest
 
-from tests.compatibility.interface import Interface, commands, python_names, routes
+from tests.compatibility.interface import Interface, commands, python_names, python_objects, routes
 from tests.compatibility.stored import HERE, read
 
 [RELEASE] = (path.parent for path in HERE.glob("**/commands.json"))
@@ -43,6 +44,18 @@ def test_commands_and_routes_are_backward_compatible() -> None:
 def test_python_reference_only_lacks_the_removed_names() -> None:
     gone = missing(read(RELEASE / "python.json"), python_names())
     assert {name for name in gone if name.rpartition(".")[0] not in REMOVED} == REMOVED
+
+
+def test_public_functions_have_annotations_that_evaluate():
+    """`inspect.signature` evaluates them, so it fails for a name that's shadowed or only imported for type checking."""
+    failures = {}
+    for name, value in python_objects().items():
+        if inspect.isfunction(value) or inspect.ismethod(value):
+            try:
+                inspect.signature(value)
+            except (AttributeError, NameError, TypeError) as error:
+                failures[name] = error
+    assert not failures
 
 
 def test_testing_star_import_works_without_hypothesis(monkeypatch: pytest.MonkeyPatch) -> None:
