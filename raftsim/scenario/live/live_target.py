@@ -4,7 +4,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor, wait
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from math import inf
 from pathlib import Path
@@ -270,10 +270,19 @@ class LiveTarget:
         faults = self.faults.fault_state.desired.get(name)
         is_slow = faults is not None and faults.apply_s > 0
         was_discarded = self._polled == -inf
-        if was_discarded or not is_slow or wait([read], slow_timeout_s).done:
+        if self._await_read(name) if was_discarded or not is_slow else wait([read], slow_timeout_s).done:
             self._statuses[name] = self._status_reads.pop(name).result()
         elif self._cluster.nodes[name].state() != RUNNING:
             self._statuses[name] = None
+
+    def _await_read(self, name: str) -> bool:
+        """Return whether the read finished. A thread that paused the server can't resume it until the poll ends."""
+        read = self._status_reads[name]
+        while not read.done() and self._cluster.nodes[name].state() == RUNNING:
+            with suppress(TimeoutError):
+                read.result(POLL_S)
+                return True
+        return read.done()
 
     def _status(self, name: str) -> ServerStatus | None:
         if self._cluster.nodes[name].state() != RUNNING:

@@ -3,11 +3,12 @@
 import time
 from concurrent.futures import Future
 from contextlib import closing
+from threading import Lock
 from types import SimpleNamespace
 
 import pytest
 
-from raftsim.agent.process import RUNNING
+from raftsim.agent.process import PAUSED, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.scenario.live.live_faults import LiveFaults
@@ -35,7 +36,7 @@ def test_discarded_statuses_are_polled_again() -> None:
     target = LiveTarget.__new__(LiveTarget)
     target._cluster = SimpleNamespace(nodes={"n1": None}, plan=SimpleNamespace(spec=SimpleNamespace(program="")))
     target._statuses = {"n1": {"commit_index": 9}}
-    target._polled, target._poll_s = time.monotonic(), 3600.0
+    target._polled, target._poll_s, target._polling = time.monotonic(), 3600.0, Lock()
     target._poll = lambda: target._statuses.update(n1={"commit_index": 10})
     assert target.statuses()["n1"] == {"commit_index": 9}
     target.discard_statuses()
@@ -81,9 +82,27 @@ def test_slow_server_is_only_awaited_after_statuses_are_discarded() -> None:
     target.faults = SimpleNamespace(fault_state=SimpleNamespace(desired={"n1": SimpleNamespace(apply_s=1)}), holds=[])
     target._polls = SimpleNamespace(submit=lambda *_: BusyRead())
     target._statuses = {"n1": {"ready": False, "applied_index": 9}}
-    target._status_reads, target._polled = {}, 0.0
+    target._status_reads, target._polled, target._polling = {}, 0.0, Lock()
     target._poll()
     assert target._statuses["n1"]["applied_index"] == 9
     target.discard_statuses()
     target._poll()
     assert target._statuses["n1"]["applied_index"] == 10
+
+
+def test_poll_does_not_wait_for_a_server_that_is_paused_during_the_read() -> None:
+    node = SimpleNamespace(state=lambda: RUNNING)
+
+    class StuckRead(Future):
+        def result(self, timeout=None):
+            assert timeout is not None, "the poll would block the thread that has to resume the server"
+            node.state = lambda: PAUSED
+            raise TimeoutError
+
+    target = LiveTarget.__new__(LiveTarget)
+    target._cluster = SimpleNamespace(nodes={"n1": node})
+    target.faults = SimpleNamespace(fault_state=SimpleNamespace(desired={}), holds=[])
+    target._polls = SimpleNamespace(submit=lambda *_: StuckRead())
+    target._statuses, target._status_reads, target._polled = {"n1": {"ready": False}}, {}, 0.0
+    target._poll()
+    assert target._statuses == {"n1": None}
