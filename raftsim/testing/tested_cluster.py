@@ -82,16 +82,13 @@ class TestedCluster(Cluster):
 
         Their faults end with the block, or 10 seconds after the last step. Steps that aren't due by then are skipped.
         """
-        program, steps = self._started_program(), [steps] if isinstance(steps, dict) else list(steps)
-        from raftsim.testing.virtual.concurrent_faults import ConcurrentFaults  # noqa: PLC0415 - imports aiohttp
-
-        faults = ConcurrentFaults(program, self._context, self.try_step)
+        faults = self._started_program().concurrent_faults(self.try_step)
         try:
             with faults.running(steps):
                 yield
         finally:
             self._context.say("injecting  done")
-        if steps:
+        if faults.steps:
             self._recorder.add_step("injecting", faults.problem())
 
     def save_scenario(self, path: str | PathLike[str], comment: str = "") -> None:

@@ -7,7 +7,7 @@
 - `server_ports.py`: the servers' HTTP and RPC ports
 - `example_program.py`: does the same as `simulate.py` for the rest of a property test's example
 - `program_requests.py`: records the requests of that example's client
-- `concurrent_faults.py`: injects faults during those requests
+- `request_moments.py`, `concurrent_faults.py`: inject faults during a program's requests
 
 `raftsim.virtual` provides the event loop, sockets, threads, and clocks.
 """

@@ -1,7 +1,7 @@
 """Runs steps on a thread in virtual time, so that they strike while the program is in the middle of a request.
 
 A request takes a few milliseconds, so a random time would rarely hit it. Each step waits for one of the *moments* that
-`ProgramRequests` counts instead.
+`RequestMoments` counts instead.
 """
 
 import threading
@@ -14,7 +14,9 @@ from raftsim.faults.table import ActiveFault, Repair
 from raftsim.scenario.language.write_faults import repair_step
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.steps.run_context import RunContext
-from raftsim.testing.virtual.example_program import ExampleProgram
+from raftsim.testing.virtual.request_moments import RequestMoments
+from raftsim.virtual.failure import Failure
+from raftsim.virtual.schedule import Schedule
 from raftsim.virtual.threads import sleep, wait
 
 _LAST_MOMENTS: Final = (2, 4, 4, 6, 12, 128)  # Most programs are short.
@@ -26,22 +28,34 @@ _OUTAGE_S: Final = 10.0  # A program may rightly retry until the cluster is back
 class ConcurrentFaults:
     """`try_step` runs a step, and returns whether it was possible."""
 
-    def __init__(self, program: ExampleProgram, context: RunContext, try_step: Callable[[Step], bool]) -> None:
+    def __init__(
+        self,
+        requests: RequestMoments,
+        schedule: Schedule,
+        failure: Failure,
+        context: RunContext,
+        try_step: Callable[[Step], bool],
+    ) -> None:
+        self.steps: list[Step] = []
         self._count = 0
-        self._program = program
+        self._requests = requests
+        self._schedule = schedule
+        self._failure = failure
         self._context = context
         self._try_step = try_step
-        self._first_moment = program.requests.moments
+        self._first_moment = requests.moments
         self._seed = f"{context.report.seed}/moments/{self._first_moment}"
         self._injected: list[ActiveFault] = []
         self._is_over = False
 
     @contextmanager
-    def running(self, steps: Iterable[Step]) -> Iterator[None]:
-        thread = threading.Thread(target=self._run, args=(list(steps),), name="injecting")
+    def running(self, steps: Step | Iterable[Step]) -> Iterator[None]:
+        self.steps = [steps] if isinstance(steps, dict) else list(steps)
+        thread = threading.Thread(target=self._run, name="injecting")
         thread.start()
         try:
-            yield
+            with self._requests.responding_later(self._schedule.servers):
+                yield
         finally:
             self._is_over = True
             thread.join()
@@ -50,33 +64,31 @@ class ConcurrentFaults:
         """Return why the steps didn't test the program, or "" if they did."""
         if not self._count:
             return "the block ended before any step could run"
-        return "" if self._program.requests.moments > self._first_moment else "no server got a request during the block"
+        return "" if self._requests.moments > self._first_moment else "no server got a request during the block"
 
-    def _run(self, steps: list[Step]) -> None:
+    def _run(self) -> None:
         try:
-            for step in steps:
+            for step in self.steps:
                 self._wait_for_moment(step)
                 if not self._is_over:
                     self._strike(step)
             wait(lambda: self._is_over, _OUTAGE_S)
             self._repair()
         except Exception as error:  # noqa: BLE001 - raised on the test's thread
-            self._program.failure.record(error)
+            self._failure.record(error)
 
     def _wait_for_moment(self, step: Step) -> None:
         # The moment doesn't depend on the step's position, so the shrinker can delete the steps before it.
         rng = Random(f"{self._seed}/{step}")
         moment = self._first_moment + rng.randint(1, Random(self._seed).choice(_LAST_MOMENTS))
-        requests = self._program.requests
-        while requests.moments < moment and not self._is_over and self._wait_for_next_moment():
+        while self._requests.moments < moment and not self._is_over and self._wait_for_next_moment():
             pass
         if delay_s := rng.choice(_DELAYS_S):
             sleep(delay_s)
 
     def _wait_for_next_moment(self) -> bool:
-        requests = self._program.requests
-        seen = requests.moments
-        return wait(lambda: requests.moments > seen or self._is_over, _IDLE_S)
+        seen = self._requests.moments
+        return wait(lambda: self._requests.moments > seen or self._is_over, _IDLE_S)
 
     def _strike(self, step: Step) -> None:
         table = self._context.fault_table

@@ -11,14 +11,15 @@ from typing import Any, Final
 
 from raftsim.agent import replay_processes
 from raftsim.base import child_interpreter
+from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.model.target import TargetError
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import RunContext
-from raftsim.server.requests import Outcome
 from raftsim.sim.world import World
 from raftsim.testing.evidence_recorder import EvidenceRecorder
-from raftsim.testing.virtual.program_requests import Done, ProgramRequests
+from raftsim.testing.virtual.concurrent_faults import ConcurrentFaults
+from raftsim.testing.virtual.program_requests import ProgramRequests
 from raftsim.testing.virtual.program_run import LIMIT_S, ProgramRun, process_isolated
 from raftsim.testing.virtual.server_ports import ServerPorts
 from raftsim.virtual import threads
@@ -73,15 +74,16 @@ class ExampleProgram:
             raise TargetError("a program can only reach one simulated cluster at a time, and it already has one")
         world = self._world = target.world
         self.failure = Failure()
-        self.requests = ProgramRequests(world, context, recorder, self._respond_soon)
-        self.ports = ServerPorts({}, acl=acl, inputs=self.requests)
+        self.requests = ProgramRequests(world, context, recorder)
+        self.ports = ServerPorts({}, acl=acl)
+        self._context = context
         self._watched = _WatchedWorld(world, context, self.failure)
         with ExitStack() as undo:
             collect_earlier_runs()
             undo.enter_context(process_isolated(len(world.names)))
             undo.enter_context(self.failure.raised_on_exit())
             undo.enter_context(manual_garbage_collection())
-            run = ProgramRun(world, self.ports, self.failure, LIMIT_S, self._watched)
+            run = ProgramRun(world, self.ports, self.requests, self.failure, LIMIT_S, self._watched)
             self._schedule = run.schedule
             undo.enter_context(run.schedule.running_loop_adopted(real_now_s))
             undo.enter_context(real_time_for(_REAL_TIME_MODULES))
@@ -100,8 +102,8 @@ class ExampleProgram:
         """Run a coroutine on the example's event loop, which keeps its tasks and connections until `close`."""
         return self._schedule.complete(coroutine)
 
-    def _respond_soon(self, done: Done, outcome: Outcome) -> None:
-        self._schedule.servers.call_soon(done, outcome)
+    def concurrent_faults(self, try_step: Callable[[Step], bool]) -> ConcurrentFaults:
+        return ConcurrentFaults(self.requests, self._schedule, self.failure, self._context, try_step)
 
     def _wait(self, predicate: Callable[[], bool], within_s: float) -> bool:
         """Wait for a step, while the servers' ports and the program's other threads keep running."""

@@ -1,7 +1,5 @@
 """Adds the requests of a property test's own client to the example's history, evidence, and output."""
 
-from collections.abc import Callable
-from functools import partial
 from typing import Final
 
 from raftsim.machine.sessions import inner_command
@@ -25,6 +23,7 @@ from raftsim.server.requests import (
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
 from raftsim.testing.evidence_recorder import EvidenceRecorder
+from raftsim.testing.virtual.request_moments import Done, RequestMoments
 from raftsim.trace.events import DELIVER, Event
 
 MAX_HTTP_LINES: Final = 200  # requests and responses in one example's output
@@ -34,41 +33,22 @@ _NAMES: Final[dict[type, str]] = {
     **dict.fromkeys((ChangeMembership, Join, RemovePeer), "membership change"),
 }
 
-Done = Callable[[Outcome], None]
 
-
-class ProgramRequests:
-    """Implements `Inputs`. `moments` counts each request when it reaches a server, and again when it has an outcome.
-
-    `call_soon` runs a callback on the servers' event loop.
-    """
-
-    def __init__(
-        self,
-        world: World,
-        context: RunContext,
-        recorder: EvidenceRecorder,
-        call_soon: Callable[[Done, Outcome], object],
-    ) -> None:
-        self.moments = 0
-        self._world = world
+class ProgramRequests(RequestMoments):
+    def __init__(self, world: World, context: RunContext, recorder: EvidenceRecorder) -> None:
+        super().__init__(world)
         self._context = context
         self._recorder = recorder
-        self._call_soon = call_soon
         self._lines = 0
         world.listeners[DELIVER].append(self._show_packet)
 
     def submit(self, name: str, request: Request, done: Done) -> PendingOutcome:
-        self.moments += 1
-        pending = self._world.submit(name, request, partial(self._respond, request, done))
+        pending = super().submit(name, request, done)
         self._exclude_written_paths(request)
         if isinstance(request, Command):  # `verify` needs to know whether any was acknowledged.
             self._context.requests.add(request, self._context.requests.timestamp(), pending)
         self._recorder.add_clients_request(_NAMES.get(type(request), "request"), pending)
         return pending
-
-    def hang_up(self, pending: PendingOutcome) -> None:
-        self._world.hang_up(pending)
 
     def _exclude_written_paths(self, request: Request) -> None:
         """Keep the checks of the steps' reads and writes away from the variables that the client may have changed."""
@@ -82,10 +62,9 @@ class ProgramRequests:
         history.add_command()
         history.command_paths |= paths
 
-    def _respond(self, request: Request, done: Done, outcome: Outcome) -> None:
-        self.moments += 1
+    def _respond(self, request: Request, done: Done, outcome: Outcome, /) -> None:
         self._exclude_written_paths(request)  # A restore also undoes the writes that overlapped with it.
-        self._call_soon(done, outcome)  # A fault can strike first, and lose the response.
+        super()._respond(request, done, outcome)
 
     def _show_packet(self, event: Event) -> None:
         if not isinstance(packet := event.subject, Packet) or not packet.text:

@@ -9,6 +9,7 @@ from typing import Final
 
 from raftsim.agent.client_environment import reach_loopback
 from raftsim.agent.config_values import MAX_SERVERS
+from raftsim.scenario.simulated.sim_agent import Inputs
 from raftsim.sim.connections import Connections
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.world import World
@@ -48,14 +49,20 @@ class ProgramRun:
     """
 
     def __init__(
-        self, world: World, ports: ServerPorts, failure: Failure, limit_s: float, simulation: Simulation | None = None
+        self,
+        world: World,
+        ports: ServerPorts,
+        inputs: Inputs,
+        failure: Failure,
+        limit_s: float,
+        simulation: Simulation | None = None,
     ) -> None:
         seed = self._seed = world.seed
         world.start_pings()
         network = Network(Connections(world, CLIENT), ports.servers_by_ip, Random(f"{seed}/reads"), ports.routes)
         timeline = Timeline(limit_s, real_function(time, "monotonic")())
         self.schedule = Schedule(simulation or world, network, failure, timeline, limit_s)
-        ports.serve(world, self.schedule.servers)
+        ports.serve(world, self.schedule.servers, inputs)
         stale_timestamps = StaleTimestamps(EPOCH_NS / 1e9, real_function(time, "time")())
         self._run = Run(
             self.schedule, network, EPOCH_NS, Random(f"{seed}/program"), Random(f"{seed}/imports"), stale_timestamps

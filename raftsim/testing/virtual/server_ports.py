@@ -53,13 +53,12 @@ class ServerPorts:
 
     `ips` maps server names to IP addresses, and any other server gets one from its position. `servers_by_ip` has the
     servers that exist so far, and `routes` has their addresses in the Raft configuration. With `acl`, requests need
-    tokens. The servers' requests go to `inputs`, which is the world by default.
+    tokens.
     """
 
-    def __init__(self, ips: Mapping[str, str], *, acl: bool = False, inputs: Inputs | None = None) -> None:
+    def __init__(self, ips: Mapping[str, str], *, acl: bool = False) -> None:
         self._ips = ips
         self._acl = acl
-        self._inputs = inputs
         self.servers_by_ip: dict[str, str] = {}
         self.routes: dict[tuple[str, int], str] = {}
         self._is_serving = False
@@ -69,15 +68,17 @@ class ServerPorts:
         self._unobserved: list[list[Observer]] = []  # observer lists for the event kinds that are currently skipped
         self._world: World
         self._loop: VirtualLoop
+        self._inputs: Inputs
 
-    def serve(self, world: World, loop: VirtualLoop) -> None:
-        """Start serving `world`.
+    def serve(self, world: World, loop: VirtualLoop, inputs: Inputs) -> None:
+        """Start serving `world`. The servers' requests go to `inputs`.
 
         If it doesn't use this object's methods in its `observers` and `listener`, then the servers' metrics and event
         streams start now.
         """
         self._world = world
         self._loop = loop
+        self._inputs = inputs
         self._is_serving = True
         if self.observe not in world.listeners[START]:
             for kind in (*SERVER_EVENTS, *RUNTIME_EVENTS):
@@ -144,7 +145,7 @@ class ServerPorts:
         if host.node is None or name in self._open:  # A server can restart twice before this loop runs.
             return
         ip = self._ip_of(name)
-        serving = Serving((ip, HTTP_PORT), self._telemetry, self._inputs or self._world, self.observe_all)
+        serving = Serving((ip, HTTP_PORT), self._telemetry, self._inputs, self.observe_all)
         agent = SimAgent(self._world, name, SimAcl() if self._acl else None, serving)
         http = HttpServer(agent, ip, HTTP_PORT, bursts=False, cpu_clock=_StoppedClock())
         port = RpcPort(

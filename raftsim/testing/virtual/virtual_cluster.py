@@ -2,7 +2,8 @@
 
 import asyncio
 import inspect
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
@@ -15,8 +16,11 @@ from raftsim.scenario.model.call_outcome import CallOutcome
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.steps.attempts import AttemptRequest, AttemptWatch
 from raftsim.testing.fixture_cluster import PASSIVE_VERBS, FixtureCluster
+from raftsim.testing.virtual.concurrent_faults import ConcurrentFaults
+from raftsim.testing.virtual.request_moments import RequestMoments
 from raftsim.testing.virtual.server_ports import ServerPorts
 from raftsim.testing.virtual.virtual_target import VirtualTarget
+from raftsim.virtual.failure import Failure
 from raftsim.virtual.isolation import note_leak
 from raftsim.virtual.repairs import repaired_faults
 from raftsim.virtual.schedule import Schedule
@@ -30,11 +34,21 @@ class VirtualCluster(Awaited, FixtureCluster):
     default. You can pass `client`, the host that the program runs on, to `isolate`, `partition`, and `link`.
     """
 
-    def __init__(self, target: VirtualTarget, scenario: Scenario, schedule: Schedule, ports: ServerPorts) -> None:
+    def __init__(
+        self,
+        target: VirtualTarget,
+        scenario: Scenario,
+        schedule: Schedule,
+        ports: ServerPorts,
+        requests: RequestMoments,
+        failure: Failure,
+    ) -> None:
         super().__init__(target, scenario, target.seed, ports.deletions)
         self._ports = ports
         self._target = target
         self._schedule = schedule
+        self._moments = requests
+        self._failure = failure
         self._parser.other_hosts = (CLIENT,)
         self._calls: list[tuple[Any, tuple[str, int]]] = []  # coroutines that may not have started, and their callers
 
@@ -48,6 +62,20 @@ class VirtualCluster(Awaited, FixtureCluster):
         values = args[0] if args and isinstance(args[0], Mapping) else options
         repaired = repaired_faults(function.__name__, fault_keys(values)) if is_own_method else ()
         self._schedule.actions.add(self._seconds(seconds), action, args, repaired)
+
+    @contextmanager
+    def injecting(self, steps: dict[str, Any] | Iterable[dict[str, Any]]) -> Iterator[None]:
+        """Run the steps in order, as `fault` does, while the block's client is in the middle of its requests.
+
+        Their faults end with the block, or 10 seconds after the last step. Steps that aren't due by then are skipped.
+        """
+        faults = ConcurrentFaults(
+            self._moments, self._schedule, self._failure, self._context, lambda step: self._block(self._try_step(step))
+        )
+        with faults.running(steps):
+            yield
+        if faults.steps and (problem := faults.problem()):
+            self._context.vacuous.append(f"injecting: {problem}")
 
     # A `waiting` method can't have type parameters, so these two are written out.
 

@@ -29,7 +29,7 @@ def public(kind: type) -> set[str]:
 
 
 def test_interface_matches_the_live_cluster() -> None:
-    assert public(VirtualCluster) - {"after"} == public(RaftsimCluster)
+    assert public(VirtualCluster) - {"after", "injecting"} == public(RaftsimCluster)
 
 
 async def leader_of(cluster: VirtualCluster, name: str) -> str:
