@@ -4,7 +4,9 @@ Each path is a directory or a file under tests/. A marker such as `integration` 
 """
 
 import re
+from collections import defaultdict
 from pathlib import Path
+from zlib import crc32
 
 import pytest
 
@@ -71,9 +73,27 @@ def pytest_ignore_collect(collection_path, config):
     return None
 
 
+@pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(config, items):
-    if _selected_suite(config) != "rest":
-        return
+    _mark_unsampled_rows(items)  # This has to precede the selection by marker.
+    if _selected_suite(config) == "rest":
+        _deselect_quick_tests(config, items)
+    return (yield)
+
+
+def _mark_unsampled_rows(items):
+    tests = defaultdict(list)
+    for item in items:
+        if (marker := item.get_closest_marker("sampled")) and marker.args and not item.get_closest_marker("soak"):
+            tests[item.path, item.originalname, *marker.args].append(item)
+    for (_, _, one_in), rows in tests.items():
+        # In their own order, every nth row could have the same value of one parameter.
+        for position, row in enumerate(sorted(rows, key=lambda row: crc32(row.name.encode()))):
+            if position % one_in:
+                row.add_marker("soak")
+
+
+def _deselect_quick_tests(config, items):
     excluded_markers = set(re.findall(r"\w+", _default_marker_expression(config)))
     quick, rest = [], []
     for item in items:

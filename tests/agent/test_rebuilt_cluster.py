@@ -56,6 +56,7 @@ def test_deleting_only_the_raft_directories_also_gives_a_new_id(site: Site) -> N
 
 @pytest.mark.integration
 @pytest.mark.parametrize("survivor", [3, 4], ids=["initial server", "added server"])
+@pytest.mark.sampled(3)
 def test_why_suggests_recovering_from_the_last_survivor(site: Site, survivor: int) -> None:
     earlier_id = site.cluster_id(*INITIAL)
     site.start(4)

@@ -22,6 +22,7 @@ def grow_from_one(world):
 
 @pytest.mark.parametrize("raft_protocol", [2, 3])
 @pytest.mark.parametrize(("loses_power", "down_s"), [(False, 0), (False, 5), *((True, 0.7 * n) for n in range(16))])
+@pytest.mark.sampled(3)
 def test_wiped_first_server_returns_to_its_cluster(raft_protocol, loses_power, down_s):
     with AgentWorld(config={"server.raft_protocol": raft_protocol}, down=["n1", "n2", "n3"]) as world:
         grow_from_one(world)
@@ -51,6 +52,7 @@ def wipe_until_removed(world):
 
 @pytest.mark.parametrize("raft_protocol", [2, 3])
 @pytest.mark.parametrize("extra_s", [0, 1.3, 2.6, 3.9, 5.2])
+@pytest.mark.sampled(3)
 def test_wiped_first_server_returns_after_autopilot_has_removed_it(raft_protocol, extra_s):
     with AgentWorld(config={"server.raft_protocol": raft_protocol}, down=["n1", "n2", "n3"]) as world:
         wipe_until_removed(world)

@@ -279,6 +279,7 @@ def test_correct_run_passes_and_exercises_every_invariant(name, monkeypatch, cap
 
 @pytest.mark.parametrize("broken", [True, False], ids=["broken", "correct"])
 @pytest.mark.parametrize(("name", "rule"), HISTORY_ROWS)
+@pytest.mark.sampled(3)
 def test_client_history_is_checked(name, rule, broken, monkeypatch, capsys):
     Path("run.yaml").write_text(CLIENTS)
     real = Clients.history

@@ -304,6 +304,7 @@ def entry_kinds(plain: Any) -> Iterator[int]:
 
 @pytest.mark.integration
 @for_commits(COMMITS)
+@pytest.mark.sampled(4)
 def test_plan_result_keeps_its_keys(commit: Path) -> None:
     """raftsim never reads a `raftsim.plan/1` document, but other programs do."""
     found = json.loads(raftsim("plan", COMMIT_INPUTS / "plan.yaml", *PLAN_OPTIONS))

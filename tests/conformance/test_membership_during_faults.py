@@ -62,6 +62,7 @@ def mismatch(case):
 
 @pytest.mark.parametrize(("size", "name"), [*product([3], BY_NAME), *product([5], QUORUM_CHANGES)])
 @pytest.mark.timeout(600)
+@pytest.mark.sampled(4)
 def test_tiers_agree(size, name):
     count = None if DEPTH == "release" else scaled(3)
     if problems := [*filter(None, map(mismatch, cases(size, BY_NAME[name])[:count]))]:

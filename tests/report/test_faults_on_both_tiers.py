@@ -26,5 +26,6 @@ def listed_faults(name, server, tier):
 
 @pytest.mark.parametrize("server", ["n1", "n2"], ids=["leader", "follower"])
 @pytest.mark.parametrize("name", FAULTS)
+@pytest.mark.sampled(4)
 def test_tiers_list_the_same_faults(name, server):
     assert listed_faults(name, server, "agent") == listed_faults(name, server, "protocol") != []

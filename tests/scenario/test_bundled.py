@@ -88,6 +88,7 @@ def processes() -> Iterator[list[Popen[str]]]:
 
 @pytest.mark.integration
 @each_scenario
+@pytest.mark.sampled(4)
 def test_run_is_deterministic_across_processes(file: Path, processes: list[Popen[str]]) -> None:
     one, two = (_report_on(file, process) for process in processes)
     assert one["verdict"] == PASS, one["reason"]
@@ -152,6 +153,7 @@ def downtime_s(command: str, capsys: pytest.CaptureFixture[str]) -> tuple[float,
 
 @pytest.mark.integration
 @pytest.mark.parametrize("name", OUTAGES)
+@pytest.mark.sampled(3)
 def test_suggested_command_changes_the_outage(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     hint = HINT.search(load(str(FOLDER / f"{name}.yaml")).text)
     assert hint is not None
@@ -188,6 +190,7 @@ def test_disabled_fault_makes_the_run_vacuous(
 
 
 @pytest.mark.parametrize("seed", [764490607, 5000046])
+@pytest.mark.sampled(2)
 def test_slow_server_can_lose_three_transfers_in_a_row(seed):
     report = run_simulated(load(str(SCENARIOS / "outages" / "roblox-2021.yaml")), seed, lambda _: None)
     assert report.verdict == PASS, report.reason

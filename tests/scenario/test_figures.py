@@ -49,6 +49,7 @@ def run(steps, head="", tier="protocol", seed=1):
         (f"{{link: {{from: {FOLLOWERS}, to: leader, cut: true}}}}", "cut"),
     ],
 )
+@pytest.mark.sampled(4)
 def test_failover_counts_from_the_fault(step, name, head, tier):
     figures, fault_s = run(f"{step}, {{run: 3s}}", head, tier)
     [outage] = figures.outages

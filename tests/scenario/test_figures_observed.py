@@ -63,11 +63,13 @@ def check_simulated(case, tier, seeds):
 
 
 @pytest.mark.parametrize("case", rows(PROTOCOL))
+@pytest.mark.sampled(4)
 def test_protocol_tier(case):
     check_simulated(case, PROTOCOL, scaled(1))
 
 
 @pytest.mark.parametrize("case", rows(AGENT))
+@pytest.mark.sampled(4)
 def test_agent_tier(case):
     check_simulated(case, AGENT, scaled(1))
 
@@ -75,6 +77,7 @@ def test_agent_tier(case):
 @pytest.mark.parametrize(
     ("tier", "seed"), [(tier, seed) for tier, seeds in ((PROTOCOL, 8), (AGENT, 2)) for seed in range(scaled(seeds))]
 )
+@pytest.mark.sampled(4)
 def test_generated_sequence(tier, seed):
     assert compare(run_trial(generate(seed), tier, seed)), "the figures are too imprecise"
 
@@ -91,6 +94,7 @@ def test_backlog_that_commits_during_the_final_read():
 
 @pytest.mark.live
 @pytest.mark.parametrize("case", rows(LIVE))
+@pytest.mark.sampled(4)
 def test_live(case):
     # A disagreement fails immediately. A trial is only repeated if the machine was too busy for it to prove anything.
     assert any(compare(run_trial(case, LIVE, seed)) for seed in range(LIVE_ATTEMPTS)), "no trial was precise enough"

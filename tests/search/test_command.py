@@ -148,5 +148,6 @@ def test_corrupt_progress_file_is_reported_and_kept(search, logging_search, tmp_
 
 
 @pytest.mark.parametrize("name", SEARCHES)
+@pytest.mark.sampled(4)
 def test_search_passes_a_known_seed(name):
     assert command.main(SEARCHES, [name, "--seed=1"]) == 0

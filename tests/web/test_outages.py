@@ -31,6 +31,7 @@ def assert_same_outages(path):
 
 @pytest.mark.parametrize("tier", ["protocol", "agent"])
 @pytest.mark.parametrize("seed", range(6))
+@pytest.mark.sampled(4)
 def test_swarm_runs(tmp_path, tier, seed):
     path = str(tmp_path / "trace.jsonl")
     PlanRunner("", "").trace(swarm_of(tier).generate(seed, 6.0), path, "plan.yaml", "", [])

@@ -21,6 +21,7 @@ SHOWN = ("up", "paused", "error", "term", "vote", "leader", "role", "voters", "c
 
 
 @pytest.mark.parametrize("name", TRACES)
+@pytest.mark.sampled(3)
 def test_checkpoint_state_matches_full_replay(tmp_path: Path, name: str) -> None:
     header, *lines = gzip.decompress((STORED / name).read_bytes()).decode().splitlines()
     events = [json.loads(line) for line in lines[:-1]]

@@ -61,6 +61,7 @@ def check(deployment: Deployment, writers: Writers, *clients: str) -> None:
     writers.verify(deployment)
 
 
+@pytest.mark.sampled(2)
 def test_procedures_lose_only_the_documented_writes(deployment: Deployment, tmp_path: Path) -> None:
     deployment.bootstrap()
     with writing_to([deployment.rpc[name] for name in INITIAL]) as writers:

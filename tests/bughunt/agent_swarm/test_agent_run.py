@@ -46,12 +46,14 @@ def test_cluster_grows_with_every_bootstrap_style(style):
 
 
 @pytest.mark.parametrize("name", DRILLS)
+@pytest.mark.sampled(2)
 def test_drill(name):
     result = passes(plan_of(drill={"action": name, **draw(DRILLS[name].parameters, Random(name))}))
     assert set(result.facts).isdisjoint(repair.FACTS)
 
 
 @pytest.mark.parametrize("name", [name for name in FAULTS if name != "inject"])
+@pytest.mark.sampled(4)
 def test_fault_is_injected_on_time_and_needs_no_recovery(name):
     arguments = {key: values[0] for key, values in FAULTS[name].parameters.items() if values is not TARGET.get(key)}
     arguments.pop("servers", None)

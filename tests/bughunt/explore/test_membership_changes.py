@@ -63,6 +63,7 @@ def test_changes_lead_to_no_dead_end(bounds):
 
 @pytest.mark.parametrize("elected", [True, False], ids=["elected", "cold"])
 @pytest.mark.parametrize("id", WITH_CHANGES)
+@pytest.mark.sampled(3)
 def test_counterexample_fails_only_with_its_mutant(id, elected):
     bounds, invariant = WITH_CHANGES[id]
     is_dead_end = CATALOGUE[id].failed_check == "liveness"

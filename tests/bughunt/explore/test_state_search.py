@@ -110,6 +110,7 @@ ELECTION, COMMON_LOG = (goal.name for goal in GOALS)
         {"terms": 2, "entries": 0, "crashes": 1, "drop": True, "nodes": 2},
     ],
 )
+@pytest.mark.sampled(3)
 def test_raft_has_no_dead_end(bounds: dict[str, Any]) -> None:
     result = DeadEndExplorer(Bounds(**bounds)).run()
     assert (result.violation, result.complete) == (None, True)

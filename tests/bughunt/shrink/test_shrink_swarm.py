@@ -51,6 +51,7 @@ def shrink_first_failure(mutant, file, check=None):
         ("no-opening-entry", "liveness"),
     ],
 )
+@pytest.mark.sampled(2)
 def test_swarm_failure_becomes_a_scenario(mutant, failed_check, tmp_path, capsys):
     file = tmp_path / "small.yaml"
     assert shrink_first_failure(mutant, file, "convergence" if failed_check == "liveness" else failed_check) == 0
@@ -78,6 +79,7 @@ def test_failure_without_a_scenario_is_written_as_a_plan(monkeypatch, capsys):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("mutant", ["vote-forgotten", "learners-count", "retry-applied-twice"])
+@pytest.mark.sampled(3)
 def test_shrunk_plan_fails_only_with_the_mutant(mutant):
     swarm = Swarm(4.0, mutant)
     failure = first_failure(swarm)

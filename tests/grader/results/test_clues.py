@@ -56,6 +56,7 @@ COUNT_VOTE = "self.votes.add(sender)"
     ],
     ids=["stuck follower", "no leader", "leader rejects", "livelock", "exception", "lone surrogate"],
 )
+@pytest.mark.sampled(3)
 def test_failure_points_to_a_line(tmp_path, capsys, old, new, invariant, function, code) -> None:
     failure = failure_of(capsys, write_raft(tmp_path, old, new))
     clue = failure["clues"][0]

@@ -144,6 +144,7 @@ def translated(tmp_path, form):
 @pytest.mark.parametrize(
     ("form", "unread"), [*((form, "") for form in FORMS.values()), *PARTLY_READ.values()], ids=[*FORMS, *PARTLY_READ]
 )
+@pytest.mark.sampled(3)
 def test_correct_implementation_passes_with_any_representation(tmp_path, form, unread) -> None:
     source = translated(tmp_path, form)
     facts = UserRaft(str(source), Options()).load().facts

@@ -25,6 +25,7 @@ def with_few_trials(name: str) -> Report:
 
 @pytest.mark.integration
 @pytest.mark.parametrize("name", TRIALS)
+@pytest.mark.sampled(3)
 def test_every_figure_is_within_its_bounds(name: str) -> None:
     """With fewer trials than published, except in the soak, the bounds are wider by three standard deviations."""
     report = with_few_trials(name)

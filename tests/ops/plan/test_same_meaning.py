@@ -147,6 +147,7 @@ def test_shorthand_gives_the_same_plan(plans, do, steps, expected):
 
 
 @pytest.mark.parametrize(("do", "steps"), REGULAR, ids=[row[0] for row in REGULAR])
+@pytest.mark.sampled(3)
 def test_regular_step_gives_the_same_plan(plans, do, steps):
     typed, from_file = plans(f"{do}; stop c", f"{steps}, stop: c")
     assert typed == from_file

@@ -49,6 +49,7 @@ def simulated(planned: Plan) -> Simulation:
 @pytest.mark.parametrize(
     "name", [name if name == "membership" else pytest.param(name, marks=pytest.mark.integration) for name in CASES]
 )
+@pytest.mark.sampled(3)
 def test_results_equal_those_of_a_full_replay(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     planned, seeds = plan(*CASES[name]), range(scaled(1))
     from_checkpoints = [rehearse(planned, seed) for seed in seeds]

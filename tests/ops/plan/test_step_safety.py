@@ -49,6 +49,7 @@ def test_forecast_tolerance_of_known_plans(name: str) -> None:
 
 @pytest.mark.integration
 @pytest.mark.parametrize("name", PLANS)
+@pytest.mark.sampled(4)
 def test_verdict_of_known_plans(name: str) -> None:
     found, known = assessed(name), PLANS[name]
     assert found.first_problem == known.unsafe
@@ -92,6 +93,7 @@ def test_counterexample_reproduces_in_simulation(name: str) -> None:
 @pytest.mark.parametrize(
     "name", [name if name in FEW else pytest.param(name, marks=pytest.mark.soak) for name in UNSAFE]
 )
+@pytest.mark.sampled(3)
 def test_counterexample_reproduces_on_live_servers(name: str) -> None:
     text, seed = counterexample(name)
     assert run_live(parse(text, ""), seed, 1.0, lambda _: None).verdict == VIOLATED, text

@@ -96,6 +96,7 @@ def verdict(assessment: Assessment) -> tuple[str, int]:
 
 @pytest.mark.integration
 @pytest.mark.parametrize("name", MAINTENANCES)
+@pytest.mark.sampled(3)
 def test_verdict_matches_known_etcd_behavior(name: str) -> None:
     maintenance, assessment = MAINTENANCES[name], assessed(name)
     assert verdict(assessment) == maintenance.reality

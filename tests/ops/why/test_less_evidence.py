@@ -127,6 +127,7 @@ def check_model(diagnosis: Diagnosis) -> None:
 
 
 @pytest.mark.parametrize("name", NAMES)
+@pytest.mark.sampled(4)
 def test_each_removal(name: str) -> None:
     survey = recorded(name)
     full, addresses = diagnose(survey), addresses_in(survey)

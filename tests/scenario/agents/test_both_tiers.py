@@ -29,6 +29,7 @@ DEFAULT = {"all-ips-changed", "disk-full-leader", "first-commit-first", "lost-ma
         if name not in HOLDING
     ],
 )
+@pytest.mark.sampled(4)
 def test_scenario_passes_in_both_tiers(name):
     for tier in TIERS:
         report = run_simulated(in_tier(load_one(name), tier), 1, lambda _: None, digested=False)

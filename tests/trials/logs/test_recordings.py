@@ -12,6 +12,7 @@ pytestmark = pytest.mark.integration
 
 
 @pytest.mark.parametrize("path", sorted(RECORDINGS.glob(f"*{SUFFIX}")), ids=lambda path: path.name.removesuffix(SUFFIX))
+@pytest.mark.sampled(4)
 def test_recorded_trial_has_no_violation(path: Path) -> None:
     outage = load(path)
     result = Result.of(outage, explain_all_ways(outage))

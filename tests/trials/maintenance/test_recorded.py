@@ -20,6 +20,7 @@ def test_records_include_safe_and_unsafe_plans() -> None:
 
 
 @pytest.mark.parametrize("path", RECORDS, ids=lambda path: path.stem)
+@pytest.mark.sampled(3)
 def test_recorded_trial(path: Path, tmp_path: Path) -> None:
     recorded = json.loads(path.read_text())
     user = User(tmp_path, {**os.environ, "RAFTSIM_HOME": str(tmp_path)}, recorded["servers"], recorded.get("contact"))

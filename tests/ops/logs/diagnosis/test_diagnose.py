@@ -134,6 +134,7 @@ SAMPLE = ("consul-damaged", "etcd-leader-frozen", "nomad-leader-killed", "vault-
 @pytest.mark.parametrize(
     "name", [name if name in SAMPLE else pytest.param(name, marks=pytest.mark.soak) for name in TRUTH]
 )
+@pytest.mark.sampled(2)
 def test_partial_logs_never_yield_a_false_cause(name, tmp_path):
     logs, (cause, _) = recorded(name), TRUTH[name]
     events = read_logs(written(tmp_path, logs)).events

@@ -23,6 +23,7 @@ def test_cause_without_scenario_is_an_error(tmp_path, capsys):
     ("product", "cause_id"),
     [(key, name) for key in ("consul", "etcd") for name, cause in catalog_for(key).causes.items() if cause.scenario],
 )
+@pytest.mark.sampled(3)
 def test_every_scenario_runs(product, cause_id, tmp_path, capsys):
     cause = catalog_for(product).causes[cause_id]
     [answer] = explained(tmp_path, recorded("nomad-leader-frozen"))

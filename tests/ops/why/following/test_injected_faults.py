@@ -75,6 +75,7 @@ def test_every_live_fault_and_link_property_has_a_case():
 
 
 @pytest.mark.parametrize("fault", CASES)
+@pytest.mark.sampled(3)
 def test_fault_is_listed_and_repaired(site, fault):
     command, listed = CASES[fault]
     run(site, f"cluster {command}")

@@ -134,6 +134,7 @@ def test_harness_repairs_nothing_without_advice(monkeypatch: pytest.MonkeyPatch)
 
 @pytest.mark.parametrize("count", [8, pytest.param(160, marks=pytest.mark.soak)])
 @pytest.mark.parametrize("generate", [short_plan, harsh_plan])
+@pytest.mark.sampled(2)
 def test_swarm_states_are_repaired(generate: Callable[[int], RunPlan], count: int) -> None:
     """Harmful advice always fails. A fault can hide behind two others, so a few states may need a third round."""
     outcomes, errors = {}, {}
