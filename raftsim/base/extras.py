@@ -20,8 +20,8 @@ from raftsim.base import system
 _IS_INTEL_MAC: Final = sys.platform == "darwin" and platform.machine() == "x86_64"
 REQUIREMENTS: Final = {
     "compiled": "mypy[mypyc]>=2.5",
-    "dask": "distributed>=2024.1",
-    "tls": "cryptography>=46,<49" if _IS_INTEL_MAC else "cryptography>=46",
+    "dask": "distributed>=2026.11",
+    "tls": "cryptography>=48,<49" if _IS_INTEL_MAC else "cryptography>=51",
 }
 _UV_CACHE_DIRECTORIES: Final = ("archive-v", "builds-v", "environments-v")
 

@@ -19,13 +19,11 @@ from typing import IO, Final
 
 from raftsim.base import system
 from raftsim.base.child_interpreter import launching_worker
+from raftsim.base.command_result import CommandResult, redacted
 from raftsim.base.job import POLL_S, Job
-from raftsim.base.redaction import REDACTED, without_secrets
 
 MAX_OUTPUT_CHARS: Final = 4096
 _BUFFER_BYTES: Final = 64 << 10  # far more than is kept, so that a secret is whole when it's redacted
-_SECRET_NAMES: Final = ("TOKEN", "SECRET", "PASSWORD", "HTTP_AUTH")
-_MIN_SECRET_CHARS: Final = 8  # A shorter value, such as "true", also appears in ordinary text.
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,19 +32,6 @@ class CommandSpec:
     directory: str
     environment: Mapping[str, str]
     timeout_s: float
-
-
-@dataclass(frozen=True, slots=True)
-class CommandResult:
-    """How a command ended. If it has neither an `exit_code` nor an `error`, it timed out.
-
-    As in a shell, a signal gives an exit code of 128 plus its number. `output` is the end of the standard output and
-    standard error, without secrets.
-    """
-
-    exit_code: int | None = None
-    output: str = ""
-    error: str = ""  # why the command couldn't run
 
 
 class SupervisedCommand:
@@ -83,15 +68,6 @@ class SupervisedCommand:
             self._result = CommandResult(**json.loads(response))
         except ValueError:
             self._result = CommandResult(error="its supervisor process exited unexpectedly")
-
-
-def redacted(text: str, environment: Mapping[str, str]) -> str:
-    """Return `text` without the secrets in `environment`, or anything else that looks like a secret."""
-    secrets = [value for name, value in environment.items() if any(word in name.upper() for word in _SECRET_NAMES)]
-    for secret in sorted(secrets, key=len, reverse=True):
-        if len(secret) >= _MIN_SECRET_CHARS:
-            text = text.replace(secret, REDACTED)
-    return "\n".join(map(without_secrets, text.split("\n")))
 
 
 def _supervise(requests: IO[bytes], responses: IO[bytes]) -> None:

@@ -4,13 +4,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final, Literal
 
-from raftsim.agent.config_values import MAX_SERVERS
 from raftsim.agent.import_state_machine import GivenMachine
 from raftsim.scenario.language.head_types import HeadWithMachine
 from raftsim.scenario.language.problems import PROGRAM, BadScenario
 from raftsim.scenario.language.read_cluster import MAX_NODES
 from raftsim.scenario.language.read_scenario import MACHINE_KEYS, scenario_from_head
 from raftsim.scenario.model.scenario_model import Scenario, ScenarioCluster
+from raftsim.server.discovery_view import MAX_INITIAL_SERVERS
 
 
 class ClusterSettingKeys(HeadWithMachine, total=False):
@@ -60,7 +60,7 @@ def scenario_of(head: Mapping[str, Any]) -> Scenario:
     count = section.get("nodes") if isinstance(section := head.get("cluster"), Mapping) else None
     if not isinstance(count, int) or 0 < count <= MAX_NODES:
         return replace(scenario_from_head(keys, PROGRAM), **factories)
-    if not 0 < count <= MAX_SERVERS:
-        raise BadScenario.because(f"nodes must be from 1 to {MAX_SERVERS}, got {count}")
+    if not 0 < count <= MAX_INITIAL_SERVERS:
+        raise BadScenario.because(f"nodes must be from 1 to {MAX_INITIAL_SERVERS}, got {count}")
     scenario = scenario_from_head(keys | {"cluster": {**keys["cluster"], "nodes": MAX_NODES}}, PROGRAM)
     return replace(scenario, cluster=replace(scenario.cluster, names=ScenarioCluster.numbered(count)), **factories)

@@ -63,9 +63,9 @@ class NewMember:
             files.write(SERVER_DIR / "cluster.json", b'{"cluster_id": "old", "first_servers": [], "settings": {}}')
 
     def check(self, files: SimFileSystem, agent: Agent) -> None:
-        alone = Decision(agent.cluster_id, History(agent.cluster_id), initial([Server(agent.id, A)]))
-        decision = self.decision or alone
         stored = inspect(SERVER_DIR, files, SMALL_SEGMENTS.segment_bytes)
+        sole_server = Server(agent.id, A, incarnation=stored.identity.incarnation)
+        decision = self.decision or Decision(agent.cluster_id, History(agent.cluster_id), initial([sole_server]))
         assert stored.restored == (bootstrapped(decision.first) if decision.first else Restored())
         assert (stored.identity.cluster_id, stored.identity.known_history) == (decision.cluster_id, decision.history)
         assert stored.identity.server_id == agent.id

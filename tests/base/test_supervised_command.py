@@ -10,7 +10,8 @@ import pytest
 
 from raftsim.agent.process import ProcessId, poll_until
 from raftsim.base import system
-from raftsim.base.supervised_command import MAX_OUTPUT_CHARS, CommandResult, CommandSpec, SupervisedCommand
+from raftsim.base.command_result import CommandResult
+from raftsim.base.supervised_command import MAX_OUTPUT_CHARS, CommandSpec, SupervisedCommand
 
 pytestmark = pytest.mark.integration
 

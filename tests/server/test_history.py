@@ -75,7 +75,7 @@ def test_equal_histories_conflict_only_across_clusters(theirs: History | None, o
 @pytest.mark.parametrize(
     ("theirs", "ours", "cause"),
     [
-        (None, OLD, "before 0.4.0"),
+        (None, OLD, "data on n2"),
         (History("a", 2), OLD, "data on n2"),
         (History("z", 4), OLD, "data on this server"),
         (History("a", 3), OLD, "recovered separately"),

@@ -207,13 +207,14 @@ def test_concurrent_commands_dont_restore_a_large_state(work):
     assert work.keys() == {"fingerprint"}
 
 
-def test_commands_in_virtual_time_dont_encode_a_large_state(work):
+def test_commands_in_virtual_time_encode_a_constant_amount_of_a_large_state(work):
     async def main(cluster):
         for number in range(120):
             if number == 70:
                 work.clear()
             (await cluster.call(Store.put, number)).unwrap()
-        assert not work
+        assert work.keys() == {"fingerprint"}
+        assert work["fingerprint"] * LARGE <= 2000
 
     simulate(main, machine=filled(Store, LARGE))
 

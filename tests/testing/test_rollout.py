@@ -50,7 +50,7 @@ def test_a_compatible_version_passes_after_upgrades_and_rollbacks():
 
 
 def test_a_rename_passes_with_a_note_about_rollbacks():
-    evidence = run(quotas.Renamed)
+    evidence = run(quotas.Renamed, examples=10)
     assert count_in(evidence, "upgrade") >= 4
     assert re.search(r"note: the previous version .* stops at a snapshot.* state_version 2", evidence)
 

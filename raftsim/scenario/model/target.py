@@ -3,7 +3,7 @@
 from collections.abc import Callable, Collection, Mapping, Sequence, Sized
 from typing import Any, Protocol, runtime_checkable
 
-from raftsim.base.supervised_command import SupervisedCommand
+from raftsim.base.command_result import CommandResult
 from raftsim.check import Operation
 from raftsim.check.violation import Violation
 from raftsim.faults.fault import EffectCount
@@ -172,6 +172,14 @@ class ProductFaults(Protocol):
         """Tell a server to leave its gossip pool and exit. Return False if the product has no gossip pool."""
 
 
+class RunningCommand(Protocol):
+    def result(self) -> CommandResult | None:
+        """Return the result once all of the command's processes have exited, and None until then."""
+
+    def stop(self) -> None:
+        """Stop the command if it's still running, and wait until all of its processes have exited."""
+
+
 class Commands(Protocol):
     def environment(self, server: str | None) -> dict[str, str]:
         """Return the environment of a command that talks to this server, or to any suitable one."""
@@ -179,7 +187,7 @@ class Commands(Protocol):
     def deletions(self, server: str, indexes: range) -> Deletions:
         """Return what one of raftsim's servers remembers of the deletions at these indexes."""
 
-    def start(self, arguments: Sequence[str], environment: dict[str, str], timeout_s: float) -> SupervisedCommand:
+    def start(self, arguments: Sequence[str], environment: dict[str, str], timeout_s: float) -> RunningCommand:
         """Start a command, which the target stops when it's closed."""
 
 

@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from math import inf
 from typing import Final
 
+from raftsim.base.command_result import CommandResult, redacted
 from raftsim.base.quoting import escaped, one_line
-from raftsim.base.supervised_command import CommandResult, SupervisedCommand, redacted
 from raftsim.scenario.model.conditions import expected_number
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import CommandTarget, TargetError
+from raftsim.scenario.model.target import CommandTarget, RunningCommand, TargetError
 from raftsim.scenario.steps.response_matching import expand_references
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID
@@ -55,7 +55,7 @@ class Exec:
 class _RunningCommand:
     step: Exec
     label: str
-    process: SupervisedCommand
+    process: RunningCommand
     line: int
 
     def pump(self, context: RunContext) -> None:

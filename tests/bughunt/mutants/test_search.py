@@ -27,7 +27,7 @@ FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't
     ("snapshot-of-config-in-force", {"snapshots are committed", "convergence"}, 9),
     ("snapshot-not-frozen", {"equal snapshots"}, 2),
     ("log-without-limit", {"bounded queues"}, 4),
-    ("answer-by-index", {"durability"}, 1),
+    ("answer-by-index", {"durability", "prompt responses"}, 1),
     ("append-without-sync", {"restored as written", "convergence"}, 0),
     ("min-quorum-ignored", {"quorum margin"}, 98),
     (

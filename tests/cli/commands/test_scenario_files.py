@@ -31,7 +31,7 @@ def test_new_scenario_passes(folder: Path, capsys: pytest.CaptureFixture[str]) -
 
 
 def test_check_reports_every_error_with_its_location(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    (folder / "one.yaml").write_text("name: one\nsteps:\n  - kil: leader\n  - run: 5\n")
+    (folder / "one.yaml").write_text("name: one\nsteps:\n  - kil: leader\n  - run: soon\n")
     (folder / "two.yaml").write_text("name: two\nsteps: [\n")
     assert main(["check", "one.yaml", "bridge", "two.yaml"]) == 2
     out, err = capsys.readouterr()

@@ -13,7 +13,7 @@ from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Discovery
-from raftsim.server.discovery_view import Decision, DiscoveryView
+from raftsim.server.discovery_view import LED, Decision, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.regions import RegionServer
 from tests.network.helpers import discovering, info_of, vote
@@ -55,7 +55,7 @@ async def test_server_without_a_cluster_only_responds_to_other_servers(
     assert "TLS is required" in await refused(address, None)
     assert not deciding.done()
     answer = await request_discovery(
-        address, DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), dialer_tls(pki)
+        address, DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c", stage=LED)), dialer_tls(pki)
     )
     assert answer.view.cluster_id == ""
     assert await asyncio.wait_for(deciding, 20) == Decision("c", History("c"), None)

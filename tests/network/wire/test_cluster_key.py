@@ -29,7 +29,7 @@ from raftsim.network.wire.packing import pack
 from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Discovery
-from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.discovery_view import LED, DiscoveryView
 from tests.network.helpers import discovering, info_of, stop_listening, vote
 from tests.network.peers import Peers, connected, received
 from tests.polling import eventually
@@ -41,7 +41,7 @@ WANTED = LogRequest("c", "INFO", as_json=False, location=False)
 
 
 def question_of(port: int) -> DiscoveryRequest:
-    return DiscoveryRequest(DiscoveryView(info_of("n2", port), "c"), joins=True)
+    return DiscoveryRequest(DiscoveryView(info_of("n2", port), "c", stage=LED), joins=True)
 
 
 @pytest.mark.parametrize(("first", "second"), [(KEY, KEY), (KEY, LENIENT), (LENIENT, NO_KEY), (NO_KEY, LENIENT)])
