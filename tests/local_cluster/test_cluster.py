@@ -76,7 +76,7 @@ def test_inject_faults_and_recover(cluster: LocalCluster) -> None:
     first = cluster.await_leader(PATIENCE_S)
     assert first is not None
     assert cluster.select("leader").plan.name == first.name
-    follower = cluster.pause("follower")
+    follower = cluster.pause("follower:1")
     assert follower == next(name for name in cluster.nodes if name != first.name)
     cluster.resume(follower)
 
