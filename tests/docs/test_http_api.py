@@ -21,7 +21,7 @@ PAGES = [PAGE, *(REFERENCE / name for name in re.findall(r"[\w-]+\.md", str(tabl
 SOURCES = sorted(Path(raftsim.http.__path__[0]).rglob("*.py"))
 DETAILS = {
     NOT_FOUND: {"address": "ADDRESS"},
-    TOO_OLD: {"needed": 7, "servers": ["NAME"]},
+    TOO_OLD: {"needed": "N", "servers": ["NAME"]},
     LAST_VOTER: (),
     "unreachable": "ADDRESS",
     "busy": "LIMIT",
