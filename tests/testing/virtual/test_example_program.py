@@ -7,6 +7,8 @@ import json
 import os
 import random
 import socket
+import subprocess
+import sys
 import threading
 import time
 import urllib.request
@@ -191,6 +193,38 @@ def test_endless_retries_fail_the_example(monkeypatch):
 
     with pytest.raises(SimulationStalled, match="within 5 s of virtual time"):
         once(retry)
+
+
+BARE_EXCEPT = """
+import time
+from hypothesis import Phase, given, settings
+from raftsim.testing import clusters
+from raftsim.testing.virtual import example_program
+
+example_program.LIMIT_S = 5
+
+@settings(max_examples=1, deadline=None, database=None, phases=[Phase.generate])
+@given(clusters())
+def retry(cluster):
+    assert cluster.http_address("n1")
+    while True:
+        try:
+            time.sleep(1)
+        except:
+            continue
+
+retry()
+"""
+
+
+def test_endless_retries_with_a_bare_except_fail_the_example(tmp_path):
+    """Breaking out of this loop leaves the thread with a current exception, so it gets its own process."""
+    done = subprocess.run(
+        [sys.executable, "-c", BARE_EXCEPT], cwd=tmp_path, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 1
+    assert "SimulationStalled" in done.stderr
+    assert "within 5 s of virtual time" in done.stderr
 
 
 def test_client_cannot_swallow_a_violation():
