@@ -3,7 +3,6 @@
 import json
 import shlex
 import sys
-import time
 from pathlib import Path
 
 import pytest
@@ -14,6 +13,7 @@ from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.live.live_commands import LiveCommands
 from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.model.direct_writes import DirectWrite
+from tests.polling import wait_until
 
 RAFTSIM = shlex.join([sys.executable, "-m", "raftsim"])
 SLACK = 6.0
@@ -77,8 +77,7 @@ def test_python_waits_for_a_named_command():
         cluster.exec("until [ -e go ]; do sleep 0.05; done; touch done", wait=False, as_="script")
         assert not cluster.holds({"exited": "script"})
         Path("go").touch()
-        while not cluster.holds({"exited": "script"}):
-            time.sleep(0.05)
+        wait_until(lambda: cluster.holds({"exited": "script"}))
         cluster.until({"exited": "script"})
         assert Path("done").exists()
         with pytest.raises(Ended, match="couldn't run: No such file") as missing:
