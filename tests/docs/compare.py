@@ -19,6 +19,7 @@ _CLOCK = r"(?<![\w:.+-])\d{2}:\d{2}(?![\w:])"  # the minutes and seconds since a
 _STAMP = r"\b\d{13,}\b"  # milliseconds or nanoseconds since 1970, and serial numbers
 _NUMBER = r"\d+(?:[.,]\d+)*"
 _TIME = rf'(?<![\w.]){_NUMBER}(?= ?(?:us|ms|s|m|states/s|steps/s)\b)|(?<=_[mn]s": ){_NUMBER}|(?<=_s": ){_NUMBER}'
+_LONG_SESSION = re.compile(r"(?<=\.\d\ds) \(\d+:\d\d:\d\d\)")  # pytest adds this to a duration of a minute or more.
 _PORT = r"(?<=:)\d{4,5}\b|\b46[4-9]\d\b"
 _BEFORE = [
     f"(?<={word}{sign})"
@@ -77,4 +78,4 @@ def _counted(lines: list[str]) -> list[str]:
 
 
 def _collapse(line: str) -> str:
-    return re.sub(r"[ \t]+", " ", line).rstrip()
+    return re.sub(r"[ \t]+", " ", _LONG_SESSION.sub("", line)).rstrip()

@@ -36,6 +36,7 @@ def test_different_output_does_not_match(page: list[str], printed: str) -> None:
     ("page", "printed"),
     [
         (["term 1, after 551 ms"], "term 12, after 1,024 ms"),
+        (["1 passed in 3.84s"], "1 passed in 77.19s (0:01:17)"),
         (["Killed n1"], "Killed n3"),
         (["==> 00:01  There's no leader"], "==> 00:02  There's no leader"),
         (["2026-11-23T13:45:11Z at 127.0.0.1:4647"], "2027-01-02T03:04:05Z at 127.0.0.1:4657"),
