@@ -6,6 +6,7 @@
 - `catalog.py`: every fault in `kinds/`, by name
 - `table.py`: injects and clears faults, and tracks the active ones
 - `index.py`: finds active faults by class and location
+- `request_menu.py`: the faults that strike one request of a client, which combine these with a lost or late message
 - `partition_shapes.py`: the links that each kind of partition cuts
 
 ARCHITECTURE.md explains how to add a fault.

@@ -82,6 +82,7 @@ class End:
         self.unread = 0  # bytes sent that the remote program hasn't read yet
         self.closed = False
         self.on_open: Callable[[int], None] | None = None  # called with 0 on success, or with an `errno` value
+        self.tap: Callable[[str, bytes], None] | None = None  # gets each packet in order, and passes it to `handle`
         self.peer: End
         self._connections = connections
         self._ended = False  # whether this end has finished sending
@@ -151,14 +152,14 @@ class End:
         while self._next in self._out_of_order:
             kind, data = self._out_of_order.pop(self._next)
             self._next += 1
-            self._handle(kind, data)
+            (self.tap or self.handle)(kind, data)
 
     def accept(self, callback: Callable[[End], None]) -> None:
         """Accept the connection, and call `callback(self)` as soon as the server can handle input."""
         self.transmit(ACCEPT)
         self._when_running(partial(callback, self))
 
-    def _handle(self, kind: str, data: bytes) -> None:
+    def handle(self, kind: str, data: bytes) -> None:
         if kind == CONNECT:
             self._connections.accept(self)
         elif kind == ACCEPT or self.on_open is not None:
@@ -277,9 +278,13 @@ class Connections:
     """All the connections and listening ports in a simulation.
 
     `client` is the name of an extra host that doesn't run a server. Link faults can refer to it by that name.
+    `on_connect` is called with the destination's name and the connecting end of each new connection.
     """
 
-    def __init__(self, simulation: Simulation[Any], client: str) -> None:
+    def __init__(
+        self, simulation: Simulation[Any], client: str, on_connect: Callable[[str, End], None] = lambda _, __: None
+    ) -> None:
+        self._on_connect = on_connect
         self.timeline = simulation.timeline
         self.network = simulation.network
         # Use a separate random generator so that packets don't affect the delays between servers.
@@ -315,6 +320,7 @@ class Connections:
         local.peer, remote.peer = remote, local
         local.on_open = on_open
         self._open[local.machine.id][local] = None
+        self._on_connect(dst, local)
         local.connect()
         return local
 

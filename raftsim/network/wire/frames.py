@@ -33,6 +33,10 @@ class FrameDecoder:
         """Whether a partial frame is buffered."""
         return bool(self._buffer)
 
+    @property
+    def buffered_bytes(self) -> int:
+        return len(self._buffer)
+
     def feed(self, data: bytes) -> list[bytes]:
         """Buffer `data` and return completed payloads in order. Raises ProtocolViolation if a frame is too large."""
         if self._buffer:

@@ -5,6 +5,7 @@
 - `virtual_target.py`: lets its steps wait while the program runs
 - `program_run.py`: gives a program the clock and the network of a simulated cluster
 - `server_ports.py`: the servers' HTTP and RPC ports
+- `connection_tap.py`, `wire_requests.py`: find the requests on the program's connections, for faults to strike
 - `example_program.py`: does the same as `simulate.py` for the rest of a property test's example
 - `program_requests.py`: records the requests of that example's client
 - `request_moments.py`, `concurrent_faults.py`: inject faults during a program's requests

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from random import Random
 from typing import Final
 
+from raftsim.faults.request_menu import OUTAGE_S
 from raftsim.faults.table import ActiveFault, Repair
 from raftsim.scenario.language.write_faults import repair_step
 from raftsim.scenario.language.yaml_output import Step
@@ -22,7 +23,6 @@ from raftsim.virtual.threads import sleep, wait
 _LAST_MOMENTS: Final = (2, 4, 4, 6, 12, 128)  # Most programs are short.
 _DELAYS_S: Final = (0.0, 0.0, 0.001, 0.003)  # within the round trips between the servers
 _IDLE_S: Final = 1.0  # A program that can't reach a server has no moments.
-_OUTAGE_S: Final = 10.0  # A program may rightly retry until the cluster is back.
 
 
 class ConcurrentFaults:
@@ -72,7 +72,7 @@ class ConcurrentFaults:
                 self._wait_for_moment(step)
                 if not self._is_over:
                     self._strike(step)
-            wait(lambda: self._is_over, _OUTAGE_S)
+            wait(lambda: self._is_over, OUTAGE_S)  # A program may rightly retry until the cluster is back.
             self._repair()
         except Exception as error:  # noqa: BLE001 - raised on the test's thread
             self._failure.record(error)

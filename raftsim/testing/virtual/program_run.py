@@ -10,10 +10,13 @@ from typing import Final
 from raftsim.agent.client_environment import reach_loopback
 from raftsim.agent.config_values import MAX_SERVERS
 from raftsim.scenario.simulated.sim_agent import Inputs
-from raftsim.sim.connections import Connections
+from raftsim.sim.connections import Connections, End
+from raftsim.sim.request_faults import RequestFaults
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.world import World
-from raftsim.testing.virtual.server_ports import ServerPorts, server_ips
+from raftsim.testing.virtual.connection_tap import ConnectionTap
+from raftsim.testing.virtual.server_ports import HTTP_PORT, ServerPorts, server_ips
+from raftsim.testing.virtual.wire_requests import HttpReader, RpcReader
 from raftsim.virtual.cpython_internals import fresh_uuid_timestamps
 from raftsim.virtual.event_loop import Simulation
 from raftsim.virtual.failure import Failure
@@ -59,7 +62,10 @@ class ProgramRun:
     ) -> None:
         seed = self._seed = world.seed
         world.start_pings()
-        network = Network(Connections(world, CLIENT), ports.servers_by_ip, Random(f"{seed}/reads"), ports.routes)
+        self.request_faults = RequestFaults(world)
+        network = Network(
+            Connections(world, CLIENT, self._tap), ports.servers_by_ip, Random(f"{seed}/reads"), ports.routes
+        )
         timeline = Timeline(limit_s, real_function(time, "monotonic")())
         self.schedule = Schedule(simulation or world, network, failure, timeline, limit_s)
         ports.serve(world, self.schedule.servers, inputs)
@@ -67,6 +73,10 @@ class ProgramRun:
         self._run = Run(
             self.schedule, network, EPOCH_NS, Random(f"{seed}/program"), Random(f"{seed}/imports"), stale_timestamps
         )
+
+    def _tap(self, host: str, end: End) -> None:
+        if host != CLIENT:
+            ConnectionTap(self.request_faults, host, end, HttpReader() if end.port == HTTP_PORT else RpcReader())
 
     @contextmanager
     def active(self) -> Iterator[None]:
