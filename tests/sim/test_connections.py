@@ -10,7 +10,7 @@ from raftsim.sim.connections import Connections, End
 from raftsim.sim.world import World
 from raftsim.trace.event_json import plain
 from raftsim.trace.event_schema import FIELDS, fits
-from raftsim.trace.events import DELIVER, DROP, SEND, Event
+from raftsim.trace.events import DELIVER, DROP, FAULT, SEND, Event
 from raftsim.trace.sentences import message_text
 from raftsim.trace.server_names import Names
 
@@ -199,3 +199,14 @@ def test_packets_are_described() -> None:
         "2 bytes on connection 1",
         "a reset of connection 1",
     ]
+
+
+def test_client_stays_cut_off_when_other_links_heal() -> None:
+    world = World(3)
+    Connections(world, "client")
+    faults: list[Event] = []
+    world.cut_links([("client", "n1"), ("n2", "client"), ("n2", "n3")])
+    world.listeners[FAULT].append(faults.append)
+    world.heal(but=[("client", "n1")])
+    assert world.network.cuts == {("client", world.ids["n1"])}
+    assert [event.subject for event in faults] == [("heal",), ("cut", "client", "n1")]
