@@ -45,6 +45,10 @@ class Refused(Exception):
     """Raised when a step is rejected. The message explains why."""
 
 
+class NoEffect(Refused):
+    """Raised when a step is skipped because the cluster is already in the requested state. This isn't an error."""
+
+
 class RequestFailed(Exception):
     """Raised by an outcome's `unwrap`. `kind` is "refused", "conflict", or "unknown" if the request may take effect."""
 

@@ -26,8 +26,8 @@ class StepRunner(Protocol):
     def do(self, step: dict[str, Any], *, follows: bool = False) -> Future[str]:
         """Run one step, such as `{"crash": "leader"}`.
 
-        The future resolves to a description of the result, or raises Refused. If `follows` is true, the step is part of
-        the same user action as the previous step, and the two are undone together.
+        The future resolves to a description of the result, or raises NoEffect or Refused. If `follows` is true, the
+        step is part of the same user action as the previous step, and the two are undone together.
         """
 
 

@@ -8,7 +8,7 @@ from concurrent.futures import Future
 from functools import partial
 from typing import IO, Any, Final
 
-from raftsim.base.errors import Refused
+from raftsim.base.errors import NoEffect, Refused
 from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
 
 ActionResult = dict[str, Any] | IO[bytes]
@@ -75,16 +75,20 @@ def _do(runner: StepRunner, request: dict[str, Any]) -> Work:
     if not isinstance(steps, list) or not all(isinstance(step, dict) for step in steps):
         raise Refused("steps must be a list of steps")
     descriptions: list[str] = []
+    ineffective: list[str] = []
     for step in steps:
         outcome = runner.do(step, follows=bool(descriptions))
         yield outcome
         try:
             descriptions.append(outcome.result())
+        except NoEffect as reason:
+            ineffective.append(f"No effect: {reason}")
         except Refused as error:
             if not descriptions:
                 raise
             return {"error": str(error), **_recorded_state(runner)}
-    return {"told": ", ".join(descriptions), **_recorded_state(runner)}
+    sentences = filter(None, (", ".join(descriptions), *ineffective))
+    return {"told": ". ".join(sentences), **({"no_effect": True} if ineffective else {}), **_recorded_state(runner)}
 
 
 def _control_clock(clock: Clock, request: dict[str, Any]) -> dict[str, Any]:

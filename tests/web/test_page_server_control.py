@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from raftsim.base.errors import Refused
+from raftsim.base.errors import NoEffect, Refused
 from raftsim.scenario.interactive.pace import Pace
 from raftsim.trace.recent_events import BATCH_EVENTS
 from raftsim.web.page_server import MAX_STEP_BYTES, MAX_VIEWERS, PageServer
@@ -45,6 +45,8 @@ class FakeRunner:
         return completed(lambda: self._note(step))
 
     def _note(self, step: dict[str, Any]) -> str:
+        if "heal" in step:
+            raise NoEffect("nothing is cut")
         if "crash" not in step:
             raise Refused("unknown step")
         self.script += json.dumps(step)
@@ -81,6 +83,13 @@ def test_step_returns_result(address: str, runner: FakeRunner) -> None:
     assert json.loads(offered.body) == {"steps": ["crash"], **so_far}
     refused = do(address, '{"fly": "n1"}')
     assert (refused.status, json.loads(refused.body)) == (200, {"error": "unknown step"})
+
+
+def test_step_without_an_effect_is_reported_but_is_no_error(address, runner):
+    answer = json.loads(do(address, '{"heal": "all"}').body)
+    assert answer == {"told": "No effect: nothing is cut", "no_effect": True, "script": "", "holds": runner.holds}
+    answer = json.loads(do(address, f'{{"steps": [{{"heal": "all"}}, {CRASH}]}}').body)
+    assert (answer["told"], answer["script"]) == ("n1 is gone. No effect: nothing is cut", CRASH)
 
 
 def test_batch_stops_at_first_rejected_step(address: str, runner: FakeRunner) -> None:

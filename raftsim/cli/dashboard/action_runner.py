@@ -62,7 +62,7 @@ class ActionRunner:
         try:
             action = self._actions.prepare(key, replace(self._feed.refresh(), cursor=cursor))
         except NotApplicable as reason:
-            report = Report(str(reason), outcome=Outcome.REFUSED)
+            report = Report(str(reason), outcome=reason.outcome)
         else:
             with self._lock:
                 self._show(number, Report(action.title, action.command))

@@ -30,7 +30,8 @@ _REASON_BYTES: Final = 400
 
 class Outcome(StrEnum):
     OK = "ok"
-    REFUSED = "refused"  # it certainly had no effect
+    NO_EFFECT = "no effect"  # the cluster was already in the requested state
+    REFUSED = "refused"  # it failed, and certainly changed nothing
     UNKNOWN = "unknown"  # it may or may not have taken effect
 
 
@@ -49,6 +50,14 @@ class Action(NamedTuple):
 
 class NotApplicable(Exception):
     """The key has nothing to act on. The message says why, and what to do instead."""
+
+    outcome = Outcome.REFUSED
+
+
+class NothingToChange(NotApplicable):
+    """The key would inject a fault that's already in effect, or repair one that isn't."""
+
+    outcome = Outcome.NO_EFFECT
 
 
 class Actions:
@@ -72,23 +81,26 @@ class Actions:
         }[key](view)
 
     def _kill(self, view: ClusterView) -> Action:
-        name = (view.selected or _leader(view, "There's no leader to kill.")).name
+        server = view.selected or _leader(view, "There's no leader to kill.")
+        name = server.name
+        if server.role == DOWN:
+            raise NothingToChange(f"{name} is not running. Press r to restart it.")
         words = "node kill", view.cursor or LEADER
         return self._on_cluster(f"Kill {name}", words, lambda faults: f"Killed {faults.inject(Crash, name)}")
 
     def _isolate(self, view: ClusterView) -> Action:
         if len(view.servers) == 1:
-            raise NotApplicable("A single server has no peers to be isolated from. Start a cluster with -nodes=3.")
+            raise NothingToChange("A single server has no peers to be isolated from. Start a cluster with -nodes=3.")
         server = view.selected or _leader(view, "There's no leader to isolate.")
         name = server.name
         if server.is_isolated:
-            raise NotApplicable(f"{name} is already isolated. Press h to heal its links.")
+            raise NothingToChange(f"{name} is already isolated. Press h to heal its links.")
         words = "node isolate", view.cursor or LEADER
         return self._on_cluster(f"Isolate {name}", words, lambda faults: f"Isolated {faults.cluster.isolate(name)}")
 
     def _restart(self, view: ClusterView) -> Action:
         if not view.selected and not view.stopped:
-            raise NotApplicable("Every server is already running. Select one with the arrow keys to restart it.")
+            raise NothingToChange("Every server is already running. Select one with the arrow keys to restart it.")
         if view.is_stopped and not view.selected and len(view.servers) > 1:
             return Action("Start the cluster", cluster_command(self._cluster, "start"), self._start_cluster)
         server = view.selected or view.stopped[0]
@@ -126,7 +138,7 @@ class Actions:
     def _heal(self, view: ClusterView) -> Action:
         if not view.link_faults:
             advice = f"{_bring_back(view)}." if view.stopped else "Press i to create one."
-            raise NotApplicable(f"There are no link faults to heal. {advice}")
+            raise NothingToChange(f"There are no link faults to heal. {advice}")
 
         def heal(faults: LocalFaults) -> str:
             running = faults.cluster.heal()

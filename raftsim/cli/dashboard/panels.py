@@ -44,10 +44,15 @@ _TERM_HELP: Final = {
 }
 _OUTCOME_HELP: Final = {
     Outcome.OK: "The action took effect",
-    Outcome.REFUSED: "The action had no effect",
+    Outcome.REFUSED: "It failed and changed nothing",
     Outcome.UNKNOWN: "It may or may not take effect",
 }
-_OUTCOME_STYLES: Final = {Outcome.OK: Style.GOOD, Outcome.REFUSED: Style.BAD, Outcome.UNKNOWN: Style.WARNING}
+_OUTCOME_STYLES: Final = {
+    Outcome.OK: Style.GOOD,
+    Outcome.NO_EFFECT: Style.WARNING,
+    Outcome.REFUSED: Style.BAD,
+    Outcome.UNKNOWN: Style.WARNING,
+}
 _MESSAGE_ROWS: Final = 3
 _WIDE_EVENTS: Final = 52  # the width at which the events' details line up even after the longest label
 _COMMAND_INDENT: Final = "  "
@@ -124,7 +129,8 @@ def report_lines(canvas: Canvas, report: Report | None) -> list[Text]:
         introduction = "Each key shows its outcome here, with the command that does the same."
         return canvas.paragraph(Text("  "), introduction, Style.DIM)
     if report.outcome is not None:
-        symbol = {Outcome.OK: canvas.symbols.ok, Outcome.REFUSED: canvas.symbols.down}.get(report.outcome, "?")
+        symbols = {Outcome.OK: canvas.symbols.ok, Outcome.NO_EFFECT: "-", Outcome.REFUSED: canvas.symbols.down}
+        symbol = symbols.get(report.outcome, "?")
         label = Text(f"  {symbol} {report.outcome}  ", f"{Style.BOLD} {_OUTCOME_STYLES[report.outcome]}")
     elif report.command:
         label = Text(f"  {canvas.symbols.campaigning} waiting  ", Style.CANDIDATE)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from http import HTTPStatus
 from typing import Final
 
-from raftsim.base.errors import Refused
+from raftsim.base.errors import NoEffect, Refused
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.processes import Crash
 from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
@@ -188,7 +188,7 @@ class InteractiveSteps:
         await run_phases.execute(context, step)
         had_no_effect = len(context.vacuous) > vacuous_before and self._fault_counts() == faults_before
         if had_no_effect and not isinstance(step.action, Release):
-            raise Refused(context.vacuous[-1])
+            raise NoEffect(context.vacuous[-1])
         # A `crash` step with `wipe: true` runs as a wipe, and is announced as one.
         verb = step.action.verb if isinstance(step.action, InjectFault) else step.verb
         announced = next((line for line in self._lines if line.verb == verb), Line(0.0, ""))

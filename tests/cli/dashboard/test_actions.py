@@ -89,10 +89,21 @@ def test_selection_replaces_the_default_target(cluster: LocalCluster, key: Key, 
     assert action.title == f"{key.name.title()} {cursor or default}"
 
 
-def test_killing_a_dead_server_is_refused(cluster: LocalCluster) -> None:
-    action = Actions(cluster).prepare(Key.KILL, view_of("leader follower dead", cursor="n3"))
-    assert action.command[-1] == "n3"
-    assert action.perform() == (Outcome.REFUSED, "n3 is not running")
+@pytest.mark.parametrize(
+    ("key", "view", "outcome"),
+    [
+        (Key.KILL, view_of("leader follower dead", cursor="n3"), Outcome.NO_EFFECT),
+        (Key.ISOLATE, view_of("leader"), Outcome.NO_EFFECT),
+        (Key.ISOLATE, view_of("leader follower follower", isolated="n1"), Outcome.NO_EFFECT),
+        (Key.RESTART, HEALTHY, Outcome.NO_EFFECT),
+        (Key.HEAL, HEALTHY, Outcome.NO_EFFECT),
+        (Key.KILL, view_of("dead follower candidate"), Outcome.REFUSED),
+    ],
+)
+def test_fault_without_an_effect_is_not_a_refusal(cluster, key, view, outcome):
+    with pytest.raises(NotApplicable) as reason:
+        Actions(cluster).prepare(key, view)
+    assert reason.value.outcome is outcome
 
 
 @pytest.mark.parametrize(("cursor", "expected"), [("n2", Outcome.UNKNOWN), ("n3", Outcome.REFUSED)])

@@ -130,7 +130,7 @@ def test_keys_act_on_the_selected_server(home: Path) -> None:
         press(terminal, "k", f"✓ ok  Killed {name}")
         press(terminal, "i", f"✓ ok  Isolated {name}")
         press(terminal, "r", f"✓ ok  Restarted {name}")
-        press(terminal, "i", f"✗ refused  {name} is already isolated")
+        press(terminal, "i", f"- no effect  {name} is already isolated")
         press(terminal, "h", "✓ ok  Healed all links")
         terminal.wait_for("Healthy")
         press(terminal, "d", f"✓ ok  Removed {name}")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from raftsim.base.errors import Refused
+from raftsim.base.errors import NoEffect, Refused
 from raftsim.scenario.interactive.live_steps import ObservedFaults, changes
 from raftsim.scenario.interactive.user_steps import FULL, NAME, InteractiveSteps
 from raftsim.scenario.language.load import parse
@@ -155,8 +155,9 @@ def test_messages_are_held_and_released(runner: InteractiveSteps, target: SimTar
     ],
 )
 def test_rejected_steps_are_not_recorded(runner: InteractiveSteps, step: dict[str, str], why: str) -> None:
-    with pytest.raises(Refused, match=why):
+    with pytest.raises(Refused, match=why) as rejection:
         runner.do(step)
+    assert isinstance(rejection.value, NoEffect) == bool(step.keys() & {"resume", "heal"})
     assert runner.script == ""
 
 

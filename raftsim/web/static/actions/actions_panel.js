@@ -266,8 +266,8 @@ export class ActionsPanel {
     const moment = this.moment();
     if (!moment) return;
     const { steps, message } = plan(moment.run);
-    const { error } = steps.length ? await this.#runStep(label, { steps }) : {};
-    if (message && !error) setText(byId("done"), `${message}.`);
+    const { error, no_effect: hadNoEffect } = steps.length ? await this.#runStep(label, { steps }) : {};
+    if (message && !error && !hadNoEffect) setText(byId("done"), `${message}.`);
   }
 
   /** @param {Step} step */

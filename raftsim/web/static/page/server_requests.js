@@ -77,7 +77,7 @@ export const openRecorded = () => host.open("recorded");
  */
 /** A scenario step. @typedef {Record<string, unknown>} Step */
 /** @typedef {{told?: string, error?: string, script?: string, steps?: string[], speed?: number,
- *   holds?: Holds}} Answer */
+ *   holds?: Holds, no_effect?: boolean}} Answer */
 
 /**
  * Fetch the available actions and the script so far. The result is empty if the UI isn't showing a running cluster or
