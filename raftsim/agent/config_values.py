@@ -42,6 +42,11 @@ def parse_duration(text: str) -> float:
     return ns / 1e9
 
 
+def with_unit(text: str) -> str:
+    """Return a flag's duration in the syntax that `parse_duration` accepts. A plain number is in seconds."""
+    return f"{text}s" if re.fullmatch(r"[0-9]+(\.[0-9]+)?", text) else text
+
+
 def format_duration(seconds: float) -> str:
     """Format a duration in milliseconds, using the syntax that `parse_duration` accepts."""
     return f"{seconds * 1000:.6f}".rstrip("0").removesuffix(".") + "ms"

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from math import exp, log
 from typing import Any, Final
 
-from raftsim.agent.config_values import parse_duration
+from raftsim.agent.config_values import parse_duration, with_unit
 from raftsim.base.input.registry import reader
 from raftsim.base.quoting import quoted
 from raftsim.server.faults.delays import Z99, Delay, LongTail, Uniform
@@ -91,7 +91,7 @@ def parse_span(option: str, text: str) -> tuple[float, float]:
 def parse_pause(text: str) -> float:
     """Parse a pause duration into seconds. Raises NoAdvice."""
     try:
-        return parse_duration(text)
+        return parse_duration(with_unit(text))
     except ValueError as error:
         raise NoAdvice(f"the -pause value is {error}") from None
 
@@ -106,7 +106,7 @@ def long_tail(median_s: float, p99_s: float) -> Latency:
 
 def _duration(option: str, text: str) -> float:
     try:
-        seconds = parse_duration(text)
+        seconds = parse_duration(with_unit(text))
     except ValueError as error:
         raise NoAdvice(f"the -{option} value is {error}") from None
     if seconds > MAX_LATENCY_S:

@@ -30,6 +30,7 @@ class RunOptions:
     live: bool = False
     slack: float = 1.0
     until_s: float = inf
+    until_timeouts: float = inf  # the same limit, as a multiple of each run's minimum election timeout
     mutant: str = ""
     trace: str | None = None
     report: str | None = None

@@ -26,7 +26,8 @@ def test_latency_formats() -> None:
     assert parse_latency("p50=2ms,p99=8ms").delay == LongTail(0.002, 0.008)
     assert parse_span("write", "500us..1ms") == pytest.approx((0.0005, 0.001))
     assert parse_span("write", "0ms") == (0, 0)
-    assert parse_pause("1m") == 60
+    assert parse_pause("1m") == parse_pause("60") == 60
+    assert parse_latency("0.001..0.004") == parse_latency("1ms..4ms")
 
 
 @pytest.mark.parametrize("text", ["1ms..4ms", "p50=2ms,p99=9ms"])
@@ -41,7 +42,7 @@ def test_mean_latency_matches_the_sample_mean(text: str) -> None:
     ("text", "message"),
     [
         ("", "not a valid duration"),
-        ("5", "not a valid duration"),
+        ("5", "more than 1 s"),
         ("-1ms", "not a valid duration"),
         ("1ms..", "not a valid duration"),
         ("0ms", "greater than zero"),

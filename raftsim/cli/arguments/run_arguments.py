@@ -10,6 +10,7 @@ import click
 
 from raftsim.cli.arguments.machine_arguments import check_machine
 from raftsim.cli.arguments.scenario_arguments import check_mutant, duration_option
+from raftsim.scenario.language.durations import ELECTION_TIMEOUTS
 from raftsim.scenario.run_options import RunOptions
 
 MAX_SPEED: Final = 1000.0
@@ -39,17 +40,30 @@ def run_options(flags: Mapping[str, Any], *, many: bool) -> RunOptions:
         fail("-on requires -live: only raftsim's own servers can run in virtual time")
     if flags["slack"] is not None and not flags["live"]:
         fail("-slack requires -live: a slow machine doesn't affect virtual time")
+    until_s, until_timeouts = _time_limits(flags["until"])
     return RunOptions(
         seed=flags["seed"],
         live=flags["live"],
         slack=flags["slack"] or 1.0,
-        until_s=inf if flags["until"] is None else duration_option("until", flags["until"]),
+        until_s=until_s,
+        until_timeouts=until_timeouts,
         mutant=flags["mutant"],
         trace=flags["trace"],
         report=flags["report"],
         digested=flags["as_json"],
         flags=_replay_flags(flags),
     )
+
+
+def _time_limits(until: str | None) -> tuple[float, float]:
+    """Return the limits that -until sets in seconds and in election timeouts. At most one of them is finite."""
+    if until is None:
+        return inf, inf
+    if match := ELECTION_TIMEOUTS.fullmatch(until):
+        if not float(match[1]):
+            click.get_current_context().fail(f"-until: must be greater than 0s, got {until}")
+        return inf, float(match[1])
+    return duration_option("until", until), inf
 
 
 def _replay_flags(flags: Mapping[str, Any]) -> str:

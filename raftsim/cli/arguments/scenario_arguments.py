@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from raftsim.agent.config_values import parse_duration
+from raftsim.agent.config_values import parse_duration, with_unit
 from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.base.tiers import TIERS
 from raftsim.cli.arguments import scenario_completion
@@ -74,7 +74,7 @@ def check_mutant(id: str, argument: str = "-mutant") -> None:
 def duration_option(option: str, text: str, max_s: float = inf) -> float:
     """Parse a duration option into seconds, or fail with a usage error."""
     try:
-        seconds = parse_duration(text)
+        seconds = parse_duration(with_unit(text))
     except ValueError as error:
         click.get_current_context().fail(f"-{option}: {error}")
     if seconds <= 0:

@@ -4,6 +4,7 @@ from pathlib import Path
 from typing import Any
 
 from raftsim.agent.config import load
+from raftsim.agent.config_values import with_unit
 from raftsim.agent.main import run
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.nomad_agent_options import NOMAD_KEYS, AgentCommand, nomad_options
@@ -39,6 +40,8 @@ def sources(config: tuple[str, ...], values: dict[str, Any]) -> tuple[list[Path]
     """Return the configuration file paths, and the flag values keyed by their names in a configuration file."""
     keys = KEYS | NOMAD_KEYS
     flags = {keys[name]: value for name, value in values.items() if value not in {None, ()}}
+    if wait := values.get("bootstrap_wait"):  # -retry-interval needs a unit, as it does in Nomad.
+        flags[KEYS["bootstrap_wait"]] = with_unit(wait)
     return [Path(path) for path in config], flags
 
 

@@ -91,7 +91,7 @@ def test_interrupted_search_prints_partial_results(
         ("run figure-8 -mutant=comit-prior-term", "did you mean commit-prior-term?"),
         ("run leader-crash -live -mutant=commit-prior-term", "-mutant can't be used with -live"),
         ("sweep swarm -mutant=x", "unknown mutant 'x'"),
-        ("sweep swarm -storm=1", "-storm: not a valid duration"),
+        ("sweep swarm -storm=2x", "-storm: not a valid duration"),
         ("sweep swarm -storm=2h", "-storm: must be at most 1h, got 2h"),
         ("sweep figure-8 -storm=1s", "-storm only applies to the swarm"),
         ("mutants -list -search", "-list and -search can't be used together"),

@@ -176,6 +176,14 @@ def test_run_stopped_by_until_is_inconclusive(files: Path, capsys: pytest.Captur
     assert main(["run", "simulated", "-seed=5", "-until=1m"]) == 0
 
 
+@pytest.mark.parametrize(("until", "seconds"), [("0.25", "0.25"), ("2", "2"), ("1.5x", "3")])
+def test_until_takes_the_durations_of_a_scenario(tmp_path, capsys, until, seconds):
+    file = tmp_path / "x.yaml"
+    file.write_text("name: x\ncluster: {election: [2s, 4s]}\nsteps: [{run: 10s}]\n")
+    assert main(["run", str(file), f"-until={until}"]) == 3
+    assert f"the run was stopped after {seconds} s" in capsys.readouterr().out
+
+
 @pytest.mark.integration
 def test_speed_and_watch_pace_the_run_without_changing_it(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Neither the speed nor the display changes the run."""
@@ -220,7 +228,8 @@ def test_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str])
         (["passes", "violated", "-trace=x"], "one scenario"),
         (["passes", "-live", "-trace=x"], "-trace can't be used with -live"),
         (["all", "-trace=x"], "one scenario"),
-        (["passes", "-until=5"], "-until: not a valid duration: '5'"),
+        (["passes", "-until=soon"], "-until: not a valid duration: 'soon'"),
+        (["passes", "-until=0x"], "-until: must be greater than 0s, got 0x"),
         (["passes", "-until=0s"], "-until: must be greater than 0s, got 0s"),
         (["passes", "-speed=fast"], "got 'fast'"),
         (["passes", "-speed=0x"], "got '0x'"),
