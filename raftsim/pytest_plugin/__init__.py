@@ -9,6 +9,7 @@ rest of raftsim isn't imported until a test uses one of the fixtures.
 - `report_section.py`: always loaded, because both kinds of cluster add to a failed test's report
 - `redirect_notice.py`: always loaded, because pytest-xdist's main process prints the notice
 - `evidence_summary.py`, `scenario_files.py`: the hooks for property tests and scenario files, also always loaded
+- `search_summary.py`: always loaded, because pytest-xdist's main process prints the summary
 - `short_tracebacks.py`: always loaded, because any test may use a `Cluster`
 - `installed_bytecode.py`: always loaded, to keep pytest from recompiling the rest of raftsim
 - `live_clusters.py`, `default_port.py`, `virtual_runs.py`, `scenario_items.py`: loaded when a test needs them
@@ -26,6 +27,7 @@ if hasattr(pytest, "StashKey") and "wrapper" in signature_of(pytest.hookimpl).pa
         "raftsim.pytest_plugin.evidence_summary",
         "raftsim.pytest_plugin.installed_bytecode",
         "raftsim.pytest_plugin.scenario_files",
+        "raftsim.pytest_plugin.search_summary",
         "raftsim.pytest_plugin.short_tracebacks",
     ]
 else:

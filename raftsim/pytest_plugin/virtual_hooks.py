@@ -22,14 +22,20 @@ from raftsim.pytest_plugin.virtual_state import (
 
 _FIXTURE: Final = "virtual_cluster"
 _MARK: Final = (
-    "virtual(seeds=1, limit_s=3600, **settings): configure an `async def` test that uses virtual_cluster. "
-    "seeds is either a count or a list of seeds. The settings are those of Cluster.launch, such as nodes=5"
+    "virtual(seeds=1, limit_s=3600, faults=0, max_runs=None, every_request=False, **settings): configure an "
+    "`async def` test that uses virtual_cluster. seeds is either a count or a list of seeds. faults=1 repeats the "
+    "test with each fault that can strike its requests. The settings are those of Cluster.launch, such as nodes=5"
 )
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("raftsim")
     group.addoption("--virtual-seed", type=int, metavar="SEED", help="run virtual-time tests with only this seed")
+    group.addoption(
+        "--virtual-faults",
+        metavar="FAULTS",
+        help="override the faults of virtual-time tests, with 0, 1, 2, or one run's faults, such as 3:lose-response",
+    )
     group.addoption("--virtual-trace", metavar="FILE", help="write the last virtual-time run's trace to FILE")
 
 
@@ -139,7 +145,7 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, o
 def _warn_about_unused_marker(item: pytest.Function) -> None:
     """Warn about a test that runs in real time despite its marker. Another plugin may have a marker of this name."""
     marks = [mark for mark in item.own_markers if mark.name == "virtual" and mark.kwargs]
-    if any("seeds" in mark.kwargs or "raftsim_cluster" in item.fixturenames for mark in marks):
+    if any(mark.kwargs.keys() & {"seeds", "faults"} or "raftsim_cluster" in item.fixturenames for mark in marks):
         from raftsim.virtual.isolation import warn  # noqa: PLC0415 - see __init__.py
 
         warn(f"the virtual marker has no effect, so this test runs once in real time. Request the {_FIXTURE} fixture.")

@@ -30,6 +30,8 @@ from raftsim.scenario.cluster_options import OPTIONS
 from raftsim.testing.failure_report import last_events
 from raftsim.testing.fixture_cluster import warn_about_faults
 from raftsim.testing.virtual.program_run import LIMIT_S
+from raftsim.testing.virtual.request_search import RequestSearch
+from raftsim.testing.virtual.search_run import Plan, SearchRun, format_plan
 from raftsim.testing.virtual.simulate import Attempt
 from raftsim.testing.virtual.virtual_cluster import VirtualCluster
 from raftsim.virtual.actions import ActionRecord, ineffective_actions
@@ -37,9 +39,10 @@ from raftsim.virtual.failure import SimulationStalled
 from raftsim.virtual.isolation import warn
 from raftsim.virtual.process_patches import patched
 
-_OPTIONS: Final = {"seeds", "limit_s", *OPTIONS}
-# `pytest.fail` doesn't raise an Exception, and neither does a task group that contains such a failure.
-_FAILURES: Final = (Exception, pytest.fail.Exception, BaseExceptionGroup)
+_SEARCH_OPTIONS: Final = ("faults", "max_runs", "every_request")
+_OPTIONS: Final = {"seeds", "limit_s", *_SEARCH_OPTIONS, *OPTIONS}
+# `pytest.fail` doesn't raise an Exception, and neither does a task group that contains such a failure, or `sys.exit`.
+_FAILURES: Final = (Exception, pytest.fail.Exception, BaseExceptionGroup, SystemExit)
 # Recording a trace slows a run down, so a replay gets this multiple of the first run's real time, plus the margin.
 _REPLAY_FACTOR: Final = 5
 _REPLAY_MARGIN_S: Final = 5.0
@@ -60,6 +63,7 @@ def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
     if isinstance(options.get("machine"), str):
         options["machine"] = resolve_from(item.path.parent, options["machine"])
     limit_s = options.pop("limit_s", LIMIT_S)
+    search = _search(item.config, {name: options.pop(name) for name in _SEARCH_OPTIONS if name in options})
     if (only_seed := item.config.getoption("--virtual-seed")) is not None:
         seeds = [only_seed]
     trace = item.config.getoption("--virtual-trace")
@@ -71,37 +75,61 @@ def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
     action_records: list[ActionRecord] = []
     ineffective_faults: list[list[str]] = []
     skips = []
+    attempt: Attempt | None = None
+    start_s = 0.0
+
+    def run_once(seed: int, search_run: SearchRun | None) -> list[str]:
+        nonlocal attempt, start_s
+        if attempt is not None:
+            _clear_captured_output(item.funcargs)
+        attempt, start_s = Attempt(seed, options, limit_s, trace, search_run=search_run), monotonic()
+        action_records.append(_run_once(item, test, attempt))
+        return attempt.ineffective_faults
+
     with patched():
         for index, seed in enumerate(seeds):
-            if index > 0:
-                _clear_captured_output(item.funcargs)
-            attempt = Attempt(seed, options, limit_s, trace)
-            start_s = monotonic()
             try:
-                action_records.append(_run_once(item, test, attempt))
-                ineffective_faults.append(attempt.ineffective_faults)
+                ineffective_faults.append(search.run(partial(run_once, seed), (pytest.skip.Exception,)))
             except pytest.skip.Exception as skip:
                 skips.append(skip)
             except _FAILURES as error:
-                _explain(error, item, seed, is_first_seed=index == 0)
+                assert attempt is not None
+                _explain(error, item, seed, search.plan, is_first_seed=index == 0)
                 # A replay would hang or stop at the breakpoint again, this time without a timeout or a prompt.
                 can_replay = not attempt.failure.is_interrupted and not item.config.stash[WAS_DEBUGGED]
                 if can_replay and _passes_through(str(item.path), error):
                     real_limit_s = (monotonic() - start_s) * _REPLAY_FACTOR + _REPLAY_MARGIN_S
-                    replay = Attempt(seed, options, limit_s, real_limit_s=real_limit_s)
+                    same_faults = SearchRun(search.plan) if search.plan else None
+                    replay = Attempt(seed, options, limit_s, real_limit_s=real_limit_s, search_run=same_faults)
                     item.stash[EVENTS] = partial(_last_events, item, test, replay, type(error))
                 raise
     if len(skips) == len(seeds):
         raise skips[0]
     if skips:
         warn(f"the test passed, but it skipped {len(skips)} of its {len(seeds)} seeds: {skips[0].msg}")
+    location = str(item.path), (item.location[1] or 0) + 1
+    search.coverage.report(location)
     if all(ineffective_faults):  # A fault at a random time is bound to miss with some seeds.
-        warn_about_faults(ineffective_faults[0], (str(item.path), (item.location[1] or 0) + 1))
+        warn_about_faults(ineffective_faults[0], location)
     for label in ineffective_actions(action_records):
         warn(
             f"the test passed, but it always returned before the action {label} finished or injected a fault. "
             "If the test needs that action, pass a shorter delay to after()."
         )
+
+
+def _search(config: pytest.Config, options: dict[str, Any]) -> RequestSearch:
+    """Return the search with the marker's options. The command line can override its faults."""
+    try:
+        search = RequestSearch(**options)
+    except ValueError as error:
+        raise pytest.fail.Exception(f"the virtual marker is invalid: {error}", pytrace=False) from None
+    if (faults := config.getoption("--virtual-faults")) is None:
+        return search
+    try:
+        return RequestSearch(**{**options, "faults": int(faults) if faults.isdecimal() else faults})
+    except ValueError as error:
+        pytest.exit(f"--virtual-faults: {error}", pytest.ExitCode.USAGE_ERROR)
 
 
 def _run_once(item: pytest.Function, test: Callable[..., Any], attempt: Attempt) -> ActionRecord:
@@ -128,10 +156,13 @@ def _clear_captured_output(fixtures: dict[str, Any]) -> None:
             fixture.readouterr()
 
 
-def _explain(error: BaseException, item: pytest.Function, seed: int, *, is_first_seed: bool) -> None:
+def _explain(error: BaseException, item: pytest.Function, seed: int, plan: Plan, *, is_first_seed: bool) -> None:
     """Add the seed and any hints to an error. Raise a shorter one if its traceback only shows simulator internals."""
-    error.add_note(f"Failed with seed {seed}. To reproduce, run: {_command(item)} --virtual-seed={seed}")
-    if not is_first_seed:
+    faults = f" --virtual-faults={format_plan(plan)}" if plan else ""
+    error.add_note(f"Failed with seed {seed}. To reproduce, run: {_command(item)} --virtual-seed={seed}{faults}")
+    if plan:
+        error.add_note("If that command passes, check whether an earlier run left state behind.")
+    elif not is_first_seed:
         error.add_note("If that command passes, check whether an earlier seed left state behind.")
     for name, scope in item.config.stash.get(IN_REAL_TIME, {}).items():
         if name in item.fixturenames:
@@ -167,15 +198,16 @@ def _last_events(item: pytest.Function, test: Callable[..., Any], replay: Attemp
 def _options(marks: Sequence[pytest.Mark]) -> tuple[Sequence[int], dict[str, Any]]:
     """Return the markers' seeds and their keyword arguments for `simulate`. The closest marker comes first and wins.
 
-    The other markers only contribute their seeds, which a test would otherwise lose without any sign.
+    The other markers only contribute their seeds and their search, which a test would otherwise lose without any sign.
     """
     options = dict(marks[0].kwargs) if marks else {}
-    options.setdefault("seeds", next((mark.kwargs["seeds"] for mark in marks if "seeds" in mark.kwargs), 1))
+    for mark in marks:
+        options = {name: mark.kwargs[name] for name in ("seeds", *_SEARCH_OPTIONS) if name in mark.kwargs} | options
     if marks and (marks[0].args or not options.keys() <= _OPTIONS):
         pytest.fail(
             f"the virtual marker only accepts these keyword arguments: {', '.join(sorted(_OPTIONS))}", pytrace=False
         )
-    seeds = options.pop("seeds")
+    seeds = options.pop("seeds", 1)
     seeds = range(seeds) if isinstance(seeds, int) else list(seeds)
     if not seeds:
         pytest.fail("the virtual marker requires at least one seed", pytrace=False)

@@ -279,6 +279,14 @@ class ClusterMethods(FaultShorthand):
         await self._execute("clear_faults", value=True, options={})
         await self._converge()
 
+    @waiting
+    async def settle(self) -> None:
+        """End the faults of a search with `faults=`, and let the servers recover. Without a search, do nothing."""
+        await self._settle()
+
+    async def _settle(self) -> None:
+        """Only a cluster that serves a program in virtual time can be searched."""
+
     async def _converge(self) -> None:
         # The servers look converged until a pending membership change reaches the log.
         deadline = self.now + _REPAIR_S
@@ -297,16 +305,22 @@ class ClusterMethods(FaultShorthand):
     @property
     def leader(self) -> str | None:
         """The leader with the highest term, or None. Live servers first get time to finish an election."""
+        if self._may_be_electing():
+            self._block(self._finish_election())
+            return self._context.last_view.leader()
+        return self._context.view().leader()
 
+    def _may_be_electing(self) -> bool:
+        """Return whether an election that the caller can't know about may be in progress."""
+        return self._context.is_live
+
+    async def _finish_election(self) -> None:
         def is_decided(view: ObservedState) -> bool:
             leader = view.leader()
             return (leader is not None and has_quorum(view, leader)) or not can_elect(view)
 
-        if self._context.is_live:
-            self._context.target.discard_statuses()
-            self._block(self._context.wait(is_decided, self._context.default_within_s))
-            return self._context.last_view.leader()
-        return self._context.view().leader()
+        self._context.target.discard_statuses()
+        await self._context.wait(is_decided, self._context.default_within_s)
 
     @overload
     def status(self) -> list[NodeStatus]: ...

@@ -6,6 +6,8 @@
 - `program_run.py`: gives a program the clock and the network of a simulated cluster
 - `server_ports.py`: the servers' HTTP and RPC ports
 - `connection_tap.py`, `wire_requests.py`: find the requests on the program's connections, for faults to strike
+- `request_search.py`: repeats a test with each fault that can strike its requests. `search_run.py` is one such run,
+  `search_report.py` describes the result, and `search_output.py` prints it.
 - `example_program.py`: does the same as `simulate.py` for the rest of a property test's example
 - `program_requests.py`: records the requests of that example's client
 - `request_moments.py`, `concurrent_faults.py`: inject faults during a program's requests

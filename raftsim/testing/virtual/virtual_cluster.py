@@ -3,11 +3,12 @@
 import asyncio
 import inspect
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from functools import partial
 from typing import Any
 
 from raftsim.base.vacuous_warning import users_location
+from raftsim.faults.request_menu import NOTICE_S
 from raftsim.replicated.calls import Call, RemoteMethod
 from raftsim.scenario.fault_shorthand import fault_keys
 from raftsim.scenario.language.argument_types import Duration
@@ -18,6 +19,7 @@ from raftsim.scenario.steps.attempts import AttemptRequest, AttemptWatch
 from raftsim.testing.fixture_cluster import PASSIVE_VERBS, FixtureCluster
 from raftsim.testing.virtual.concurrent_faults import ConcurrentFaults
 from raftsim.testing.virtual.request_moments import RequestMoments
+from raftsim.testing.virtual.search_run import SearchRun
 from raftsim.testing.virtual.server_ports import ServerPorts
 from raftsim.testing.virtual.virtual_target import VirtualTarget
 from raftsim.virtual.failure import Failure
@@ -42,6 +44,7 @@ class VirtualCluster(Awaited, FixtureCluster):
         ports: ServerPorts,
         requests: RequestMoments,
         failure: Failure,
+        search_run: SearchRun,
     ) -> None:
         super().__init__(target, scenario, target.seed, ports.deletions)
         self._ports = ports
@@ -49,6 +52,7 @@ class VirtualCluster(Awaited, FixtureCluster):
         self._schedule = schedule
         self._moments = requests
         self._failure = failure
+        self._search_run = search_run
         self._parser.other_hosts = (CLIENT,)
         self._calls: list[tuple[Any, tuple[str, int]]] = []  # coroutines that may not have started, and their callers
 
@@ -101,7 +105,25 @@ class VirtualCluster(Awaited, FixtureCluster):
         """Run `_finish`. This takes time, so the program's tasks must have ended."""
         self._target.has_program = False
         self._require_awaits()
+        self._block(self._end_search_faults())
         return self._block(self._finish())
+
+    async def _settle(self) -> None:
+        self._search_run.calls_settle = True
+        await self._end_search_faults()
+
+    async def _end_search_faults(self) -> None:
+        if self._search_run.settle():
+            await self._finish_election()
+            await self._context.spend(lambda _: False, NOTICE_S)  # Servers catch up, and late requests take effect.
+            await self._finish_election()
+
+    def _may_be_electing(self) -> bool:
+        return self._search_run.is_disturbing(self.now)
+
+    async def _run_step(self, step: Step) -> None:
+        with self._search_run.leaving_servers_alone() if _changes_cluster(step) else nullcontext():
+            await super()._run_step(step)
 
     def _expect_await(self, call: Coroutine[Any, Any, Any], /) -> None:
         while self._calls and _has_started(self._calls[-1][0]):
@@ -122,7 +144,7 @@ class VirtualCluster(Awaited, FixtureCluster):
 
     def _before_step(self, step: Step, value: Any) -> None:
         """Record the step, so that a test whose actions never inject their faults can be reported."""
-        if step.verb not in PASSIVE_VERBS and not isinstance(step.action, AttemptRequest | AttemptWatch):
+        if _changes_cluster(step):
             keys = fault_keys(value) if isinstance(value, Mapping) else {}
             self._schedule.actions.note_call(step.verb, repaired_faults(step.verb, keys))
 
@@ -144,6 +166,10 @@ class VirtualCluster(Awaited, FixtureCluster):
             if timeout.expired():
                 return False
             raise
+
+
+def _changes_cluster(step: Step) -> bool:
+    return step.verb not in PASSIVE_VERBS and not isinstance(step.action, AttemptRequest | AttemptWatch)
 
 
 def _has_started(call: Coroutine[Any, Any, Any]) -> bool:
