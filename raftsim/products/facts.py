@@ -14,6 +14,7 @@ from raftsim.products.autopilot_settings import AutopilotSettings
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Operation, Procedure
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
+from raftsim.server.node_settings import AddressRemoval
 
 RAFTSIM: Final = "raftsim"  # both the key and the title for raftsim's own servers
 
@@ -73,8 +74,9 @@ class Product:
     adds_before_start: bool = False  # whether a new voter counts toward quorum before its process starts
     has_one_learner: bool = False  # whether a cluster can have only one non-voter at a time
     unnamed_until_started: bool = False  # whether a member is listed without a name until it first starts
-    # Whether the leader re-adds a removed server that's still up, in which case only `leave` removes it for good.
-    readds_running_servers: bool = False
+    reconcile_interval_s: float = 0.0  # how often the leader re-adds removed servers that are running, or 0 for never
+    address_removal: AddressRemoval = AddressRemoval.WORKS
+    raft_protocol: int = 2  # the default for its model. With protocol 2, a server's ID is its address.
     follows_moves: bool = False  # whether servers that move simultaneously can find each other again
     refuse_change: Callable[[Change, Membership], str] = accepts_any_change  # returns the reason for rejection, or ""
 
@@ -128,6 +130,11 @@ class Product:
     @property
     def has_autopilot(self) -> bool:
         return self.default_autopilot is not None
+
+    @property
+    def readds_running_servers(self) -> bool:
+        """Whether a removed server that's still up comes back, in which case only `leave` removes it for good."""
+        return bool(self.reconcile_interval_s)
 
     @property
     def states_command(self) -> str:

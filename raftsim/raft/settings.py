@@ -31,6 +31,8 @@ class Settings:
     max_uncommitted_bytes: int = 64 << 20
     # Before changing the voters, wait until the new quorum has replied to a new heartbeat. hashicorp/raft doesn't.
     confirm_changes: bool = True
+    # Reject a change whose quorum needs a lagging server, and roll back one that loses quorum. hashicorp/raft doesn't.
+    protect_quorum: bool = True
     # Agents turn this on by default. Scenarios leave it off, because their steps may act before the first election.
     fast_first_election: bool = False  # also use fast failover once a new cluster's servers have all connected
 

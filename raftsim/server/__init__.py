@@ -15,7 +15,7 @@ subject:
 - membership: `member_records.py` gathers the evidence from `reachability.py`, `follower_links.py`, and
   `server_health.py`. `membership_planner.py` decides on automatic changes, and `autopilot.py` requests them.
   `request_planner.py` decides on each request, `change_wait.py` has its state, and `change_alarm.py` says when to
-  decide again. `joining.py` is the joining server's side.
+  decide again. `joining.py` is the joining server's side. `reconciliation.py` undoes removals in a product's model.
 - the leader's other work: `leader_duties.py` runs `lock_expiry.py`, `token_expiry.py`, `restore_expiry.py`,
   `root_key_activation.py`, `initial_config.py`, and `initial_state.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`

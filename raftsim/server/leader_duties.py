@@ -8,6 +8,7 @@ from raftsim.server.machine_layers import MachineLayers
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.operator_restore import RestoreBuffer
 from raftsim.server.ports import Clock
+from raftsim.server.reconciliation import Reconciliation
 from raftsim.server.requests import Submit
 from raftsim.server.restore_expiry import RestoreExpiry
 from raftsim.server.root_key_activation import RootKeyActivation
@@ -22,6 +23,7 @@ class LeaderDuties:
         raft: Raft,
         layers: MachineLayers,
         autopilot: Autopilot,
+        reconciliation: Reconciliation,
         restore_buffer: RestoreBuffer,
         clock: Clock,
         settings: NodeSettings,
@@ -30,6 +32,7 @@ class LeaderDuties:
         self._raft = raft
         self.initial_config = InitialConfig(layers.autopilot, settings, submit)
         self._autopilot = autopilot
+        self._reconciliation = reconciliation
         self.lock_expiry = LockExpiry(raft, layers.locks, layers.continuity, clock, submit)
         self._restore_expiry = RestoreExpiry(restore_buffer, submit)
         self._token_expiry = TokenExpiry(layers.acl, clock, submit)
@@ -39,6 +42,7 @@ class LeaderDuties:
         """Do whatever is due. Call this in every turn while the server is a ready leader."""
         self.initial_config.tick(self._raft.term)
         self._autopilot.tick(now)
+        self._reconciliation.tick(now)
         self.lock_expiry.tick(now)
         self._restore_expiry.tick(now)
         self._token_expiry.tick(now)

@@ -54,6 +54,7 @@ from raftsim.server.pending_requests import PendingRequests
 from raftsim.server.ports import Clock, Disk, Network, Observer
 from raftsim.server.reachability import Reachability
 from raftsim.server.read_requests import LocalHandlers
+from raftsim.server.reconciliation import Reconciliation
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import REFUSED, Outcome, Relay, RelayReply, Request
 from raftsim.server.rolling_upgrades import UpgradeGate
@@ -147,7 +148,10 @@ class Node:
         self.router = self._new_router(node_settings, first_number, history_id)
         submit = self.router.submit_decision
         self.autopilot = Autopilot(raft, config, clock, self.records, node_settings, submit, self._observe)
-        self.duties = LeaderDuties(raft, self.layers, self.autopilot, self.restore_buffer, clock, node_settings, submit)
+        reconciliation = Reconciliation(raft, detector, self.reachability, node_settings.reconcile_interval_s, submit)
+        self.duties = LeaderDuties(
+            raft, self.layers, self.autopilot, reconciliation, self.restore_buffer, clock, node_settings, submit
+        )
         self.view = NodeView(self)
 
     # Inputs

@@ -1,9 +1,18 @@
 """A node's limits and timeouts. The protocol's settings are in raft/settings.py."""
 
 from dataclasses import dataclass
+from enum import IntEnum
 
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
 from raftsim.machine.scheduler_config import SCHEDULER, SchedulerConfig
+
+
+class AddressRemoval(IntEnum):
+    """What the HTTP API does with a request to remove a peer by its address."""
+
+    WORKS = 0
+    NEEDS_PROTOCOL_2 = 1  # With Raft protocol 3, the leader finds the peer, but then fails.
+    REJECTED = 2  # The API only takes an ID.
 
 
 @dataclass(frozen=True, slots=True)
@@ -13,6 +22,9 @@ class NodeSettings:
     # These two model products whose new leaders have work to do before they serve reads and writes.
     leader_setup_s: float = 0.0  # the time that this always takes
     member_wait_s: float = 0.0  # the time that it takes if a member doesn't respond
+    # These two model how products handle removals.
+    address_removal: int = AddressRemoval.WORKS  # a plain number on live servers, which read it from JSON
+    reconcile_interval_s: float = 0.0  # how often a leader re-adds removed servers that are running, or 0 for never
     apply_batch_entries: int = 1000  # entries applied per turn, so that a long log doesn't block the server
     snapshot_threshold_entries: int = 8192  # number of applied entries that triggers a snapshot
     snapshot_threshold_bytes: int = 64 << 20  # total size of applied entries that triggers a snapshot

@@ -79,6 +79,11 @@ class NodeView:
         return self._node.raft.commit
 
     @property
+    def address_removal(self) -> int:
+        """How this server handles a removal by address. See `AddressRemoval`."""
+        return self._node.router.jobs.settings.address_removal
+
+    @property
     def has_data(self) -> bool:
         """Whether this server has received anything from a leader. The first entry only lists the initial servers."""
         return self._node.raft.log.last_index > 1

@@ -69,6 +69,10 @@ class Reachability:
             for first_hop, target in links:
                 self._send(first_hop, self._new_probe(target, now))
 
+    def probe(self, target: str, now: float) -> None:
+        """Ask a server to respond, even if it isn't a member."""
+        self._send(target, self._new_probe(target, now))
+
     def _new_probe(self, target: str, now: float) -> Probe:
         raft = self._raft
         return Probe(raft.id, target, raft.term, raft.round, now, raft.config.address(target) or "")

@@ -45,6 +45,7 @@ class Evidence:
     links: LinkEvidence
     now: float
     confirms_changes: bool
+    protects_quorum: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,12 +147,16 @@ def _check_successors(changes: list[Change], wait: ChangeWait, evidence: Evidenc
 def _with_removal_records(changes: list[Change], wait: ChangeWait, evidence: Evidence) -> Wait | list[Change]:
     """Return `changes` with what the log should record about each removal.
 
-    A requested removal keeps the member's process out, unless it's paused or isolated. That takes a while to detect.
+    A requested removal keeps the member's process out, unless it's paused or isolated. That takes a while to detect, so
+    a model of a product that starts every removal at once goes by what the leader already knows.
     """
     dismissed = [evidence.records[change.id] for change in changes if change.cause == REQUESTED]
     dismissed = [record for record in dismissed if not _has_restarted_since_leaving(record, wait)]
     kept_out = {record.id: record.join_id for record in dismissed if _has_responded(record, wait)}
-    if any(record.join_id and record.id not in kept_out and not record.is_unreachable for record in dismissed):
+    unclear = [record for record in dismissed if record.id not in kept_out and not record.is_unreachable]
+    if not evidence.protects_quorum:
+        kept_out |= {record.id: record.join_id for record in unclear}
+    elif any(record.join_id for record in unclear):
         return Wait(keeps_place=True)
     return [
         replace(change, join_id=kept_out.get(change.id, "")) if change.cause == REQUESTED else change

@@ -5,6 +5,7 @@ from typing import Final
 from raftsim.products.facts import OlderReleases
 from raftsim.products.hashicorp.facts import agent_procedures, gossip_product, peers_json_recovery
 from raftsim.products.procedures import Procedure, on_server
+from raftsim.server.node_settings import AddressRemoval
 
 _REMOVE: Final = "consul operator raft remove-peer -id={id}"
 
@@ -17,6 +18,7 @@ FACTS: Final = gossip_product(
     timeouts_source="Consul with raft_multiplier 5",
     removes_dead_s=16.0,
     removal_window_s=(5.0, 30.0),
+    address_removal=AddressRemoval.WORKS,  # `RaftRemovePeerByAddress` looks up the ID, unlike Nomad's
     verified_on="1.7",
     members="consul operator raft list-peers",
     status_command="consul members",

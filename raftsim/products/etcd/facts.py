@@ -7,6 +7,7 @@ from raftsim.products.facts import Change, MemberColumns, Membership, OlderRelea
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Instruction, Procedure, on_server, process_procedures
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
+from raftsim.server.node_settings import AddressRemoval
 
 _UNHEALTHY: Final = "etcd rejects the change with 'etcdserver: unhealthy cluster'"
 _BEHIND: Final = (
@@ -78,6 +79,8 @@ FACTS: Final = Product(
     adds_before_start=True,
     unnamed_until_started=True,
     has_one_learner=True,
+    accepts_quorum_loss=False,  # `mayRemoveMember` applies `--strict-reconfig-check`
+    address_removal=AddressRemoval.REJECTED,  # `MemberRemoveRequest` only has an ID
     refuse_change=_refuse_change,
     differences={
         Need.REMOVED_SERVER_KEEPS_RUNNING: "shuts down a removed member",

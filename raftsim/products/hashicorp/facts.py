@@ -24,7 +24,7 @@ PEER_COLUMNS: Final = MemberColumns(id=2, has_name='$1 == key || index($1, key "
 
 
 def refuse_quorum_loss(change: Change, members: Membership) -> str:
-    """Reject a change that would lose quorum. Unlike raftsim, hashicorp/raft would start it but never commit it."""
+    """Advise against a change that would lose quorum. hashicorp/raft would start it but never commit it."""
     after = members.after(change, starts=True)
     if _has_quorum(members) and after.voters and not _has_quorum(after):
         return (
@@ -43,7 +43,7 @@ hashicorp_product = partial(
     election=("5s", "10s"),
     own_timeout=True,
     leader_lease=True,
-    accepts_quorum_loss=True,
+    accepts_quorum_loss=True,  # `checkConfiguration` in hashicorp/raft only requires that a voter remains
     refuse_change=refuse_quorum_loss,
 )
 
@@ -68,7 +68,7 @@ gossip_product = partial(
         last_contact_threshold_s=0.2,
         max_trailing_logs=250,
     ),
-    readds_running_servers=True,
+    reconcile_interval_s=60.0,  # `ReconcileInterval`, which `leaderLoop` uses in both products
     differences=GOSSIP_DIFFERENCES,
     member_columns=PEER_COLUMNS,
     rejections={

@@ -12,6 +12,7 @@ from raftsim.products.hashicorp.facts import (
     gossip_product,
     peers_json_recovery,
 )
+from raftsim.server.node_settings import AddressRemoval
 
 _REMOVE: Final = "nomad operator raft remove-peer -peer-id={id}"
 
@@ -25,6 +26,8 @@ FACTS: Final = gossip_product(
     member_wait_s=1.0,  # autopilot queries every server's health first
     removes_dead_s=40.0,
     removal_window_s=(25.0, 100.0),  # Gossip takes longer to confirm a failure if several servers are down.
+    address_removal=AddressRemoval.REJECTED,
+    raft_protocol=3,
     verified_on="1.11",
     differences=GOSSIP_DIFFERENCES | LEASE_READS | LARGE_ENTRIES,
     members="nomad operator raft list-peers",
@@ -41,8 +44,11 @@ FACTS: Final = gossip_product(
     ),
     restore=peers_json_recovery(directory="server/raft", id_source="in DATA/server/node-id", restart="start"),
     older=(
+        # https://github.com/hashicorp/nomad/pull/25599 removed the option, which had only worked with protocol 2.
+        OlderReleases(release=(1, 10, 1), facts={"address_removal": AddressRemoval.NEEDS_PROTOCOL_2}),
         OlderReleases(release=(1, 9), facts={"pre_vote": False}),
         OlderReleases(release=(1, 8), facts={"health": "nomad server members"}),
         OlderReleases(release=(1, 7), lacks=("transfer",)),
+        OlderReleases(release=(1, 3), facts={"raft_protocol": 2}),  # according to the upgrade guide for 1.3.0
     ),
 )

@@ -14,6 +14,7 @@ from raftsim.products.hashicorp.facts import (
 )
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Instruction, Operation, Procedure, on_server, process_procedures
+from raftsim.server.node_settings import AddressRemoval
 
 _STEP_DOWN_S: Final = 5.0  # `step-down` returns before another server is active
 _DIFFERENCES: Final = {
@@ -95,6 +96,7 @@ def vault_product(title: str, program: str) -> Product:
         health=f"{program} operator raft autopilot state",
         autopilot_command=f"{program} operator raft autopilot get-config",
         remove_by_id=f"{program} operator raft remove-peer {{id}}",
+        address_removal=AddressRemoval.REJECTED,  # sys/storage/raft/remove-peer only takes `server_id`
         chooses_successor=True,
         differences=_DIFFERENCES,
         procedures=_procedures(program),

@@ -54,6 +54,7 @@ class ClusterSection(TypedDict, total=False):
     leader: str
     product: str
     version: str | float
+    safeguards: bool
     retry_join: bool
     membership: str
     alarms: Sequence[str]

@@ -63,6 +63,7 @@ KEYS: Final[dict[str, Schema]] = {
     "leader": schemas.NAME,
     "product": enum_of(PRODUCTS),
     "version": {"type": ["string", "number"]},
+    "safeguards": schemas.BOOLEAN,
     "retry_join": schemas.BOOLEAN,
     "membership": enum_of((KNOWN, UNKNOWN)),
     "autopilot": one_of({"const": UNKNOWN}, object_with(AUTOPILOT_KEYS)),
@@ -100,7 +101,8 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
     default = Settings()
     election = block.get("election", Field.durations, (default.election_timeout_min_s, default.election_timeout_max_s))
     heartbeat = block.get("heartbeat", Field.duration_s, min(default.heartbeat_interval_s, election[0] / 5))
-    protocol = block.get("raft_protocol", lambda value: value.integer(2, 3), 2)
+    safeguards = block.get("safeguards", lambda value: _safeguards(value, name), default=False)
+    protocol = block.get("raft_protocol", lambda value: value.integer(2, 3), 2 if safeguards else product.raft_protocol)
     nodes = block.get("nodes", lambda value: _nodes(value, protocol), tuple(map(_Node, ScenarioCluster().names)))
     leases = block.get("lease_reads", Field.boolean, default=False)
     try:
@@ -148,6 +150,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
         down=tuple(node.name for node in nodes if not node.is_up),
         leader=block.get("leader", lambda value: _leader(value, nodes), ""),
         product=product,
+        safeguards=safeguards,
         retry_join=block.get("retry_join", Field.boolean, default=True),
         membership_known=block.get("membership", lambda value: value.choice((KNOWN, UNKNOWN)), KNOWN) == KNOWN,
         autopilot=autopilot,
@@ -161,7 +164,14 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
         assumed_up=tuple(node.name for node in nodes if node.up is None and not node.sealed),
         assumed_voters=tuple(node.name for node in nodes if node.voter is None),
     )
-    return cluster.with_election_rules()
+    return cluster.with_product_rules()
+
+
+def _safeguards(field: Field, product: str) -> bool:
+    is_on = field.boolean()
+    if product == RAFTSIM and not is_on:
+        raise field.problem("raftsim's own servers always have their safeguards. To run without them, set 'product'")
+    return is_on
 
 
 def _autopilot_config(settings: AutopilotSettings | None, election_timeout_s: float) -> AutopilotConfig:

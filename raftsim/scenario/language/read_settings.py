@@ -25,6 +25,9 @@ EXCLUDED_FIELDS: Final = (  # configured in the `cluster` section instead
     "fast_first_election",  # always off, because steps may come before the first election
     "pre_vote",
     "check_quorum",
+    "protect_quorum",
+    "address_removal",
+    "reconcile_interval_s",
 )
 
 

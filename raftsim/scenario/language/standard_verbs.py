@@ -10,6 +10,7 @@ from itertools import zip_longest
 from typing import Any
 
 from raftsim.faults.parameters import REPAIR_KEY
+from raftsim.products.registry import keys_of_twin
 from raftsim.scenario.language.inline_syntax import parse_step
 from raftsim.scenario.language.operator_shorthand import FILE_SHORTHAND, PLAN_SHORTHAND, UNSUPPORTED, Translator
 from raftsim.scenario.language.problems import BadScenario, FieldError
@@ -31,6 +32,8 @@ def standardize_verbs(root: Field, text: str, *, planned: bool = False) -> None:
         return
     has_shorthand = False
     is_old = has_old_format(text)
+    if is_old:
+        _keep_safeguards(root, text)
     for step in _all_steps(steps):
         _replace_old_keys(step)
         _replace_synonym(step)
@@ -81,6 +84,13 @@ def _replace_old_keys(step: Field) -> None:
             for fault, _ in value.value:
                 if fault.value == "mend":
                     fault.value = REPAIR_KEY
+
+
+def _keep_safeguards(root: Field, text: str) -> None:
+    """Spell out that a product's model had raftsim's rules for removals before 0.7.0."""
+    cluster = _child(root, "cluster")
+    if cluster and (_child(cluster, "product") or keys_of_twin(text)) and not _child(cluster, "safeguards"):
+        cluster.node.value += _node_at({"safeguards": True}, cluster.node.start_mark).value
 
 
 def _keep_old_meaning(step: Field, root: Field, text: str) -> None:

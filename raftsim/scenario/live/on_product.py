@@ -67,8 +67,8 @@ def as_simulated(scenario: Scenario) -> Scenario:
     cluster, product = scenario.cluster, product_of(scenario.on)
     settings = replace(with_product_timeouts(scenario), pre_vote=pre_vote_on(scenario), check_quorum=True)
     product = replace(product, adds_before_start=cluster.product.adds_before_start)
-    model = replace(cluster, settings=settings, product=product, raft_protocol=3)
-    return replace(scenario, on="", cluster=model.with_election_rules())
+    model = replace(cluster, settings=settings, product=product, safeguards=False, raft_protocol=3)
+    return replace(scenario, on="", cluster=model.with_product_rules())
 
 
 def with_product_timeouts(scenario: Scenario) -> Settings:

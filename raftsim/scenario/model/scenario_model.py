@@ -98,6 +98,7 @@ class ScenarioCluster:
     down: tuple[str, ...] = ()
     leader: str = ""  # "" means any server
     product: Product = PRODUCTS[RAFTSIM]  # servers elect leaders and handle operator steps as this product does
+    safeguards: bool = False  # whether the model keeps raftsim's rules for removals, instead of the product's
     retry_join: bool = True  # whether a server that moves is given the other servers' current addresses
     membership_known: bool = True  # if false, the real cluster may have other members than `names`
     alarms: tuple[str, ...] = ()  # active alarms, such as NOSPACE, which make the real cluster reject writes
@@ -122,18 +123,24 @@ class ScenarioCluster:
             return DEFAULT_WITHIN_S
         return max(DEFAULT_WITHIN_S, _SLOW_FAILOVER_TIMEOUTS * self.settings.election_timeout_min_s)
 
-    def with_election_rules(self) -> ScenarioCluster:
+    def with_product_rules(self) -> ScenarioCluster:
         """Return a copy whose servers replace a leader and change the voters the way `product` does."""
         product = self.product
+        removals = PRODUCTS[RAFTSIM] if self.safeguards else product
         settings = replace(
             self.settings,
             fast_failover=self.settings.fast_failover and product.has_fast_failover,
             own_timeout=product.own_timeout,
             leader_lease=product.leader_lease,
             confirm_changes=product.confirms_changes,
+            protect_quorum=not removals.accepts_quorum_loss,
         )
         node_settings = replace(
-            self.node_settings, leader_setup_s=product.leader_setup_s, member_wait_s=product.member_wait_s
+            self.node_settings,
+            leader_setup_s=product.leader_setup_s,
+            member_wait_s=product.member_wait_s,
+            address_removal=removals.address_removal,
+            reconcile_interval_s=removals.reconcile_interval_s,
         )
         return replace(self, settings=settings, node_settings=node_settings)
 

@@ -17,7 +17,7 @@ from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import Reply, remove_peer, transfer_leadership
 from raftsim.scenario.model.selectors import ALL, ANY, Selector, named
 from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
-from raftsim.scenario.steps.operator_actions import Operator, call_operator, current_membership
+from raftsim.scenario.steps.operator_actions import Operator, call_operator, product_refusal
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Query, failure_of
 from raftsim.sim.sample_requests import request_text
@@ -217,7 +217,7 @@ class AttemptChange:
         if len(servers) > 1 and _is_product(context):
             return f"{context.product.title} changes one member at a time"
         changes = tuple((CHANGE_OPS[self.change], name) for name in servers)
-        return context.product.refuses(changes, current_membership(context), stops=False)
+        return product_refusal(context, changes)
 
 
 def _is_product(context: RunContext) -> bool:

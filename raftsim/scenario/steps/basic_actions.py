@@ -7,7 +7,6 @@ from raftsim.faults.kinds.processes import Outage
 from raftsim.raft.roles import LEARNER, REMOVE
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.observed_state import ObservedState
-from raftsim.scenario.model.operator_calls import change_members
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, WriteVariable
@@ -168,7 +167,7 @@ async def re_add(context: RunContext, name: str, within_s: float) -> None:
     id = context.target.ids[name]
     leader = context.view().leader()
     if leader is not None and context.view().membership(id) == REMOVE:
-        context.target.call(leader, change_members([(LEARNER, id, context.target.address(name))]))
+        context.target.call(leader, context.prepare_change(((LEARNER, name),)))
         if await context.wait(lambda view: view.membership(id) == LEARNER, within_s):
             context.say(f"{context.product.title} re-added {name}, initially as a non-voter")
 

@@ -73,6 +73,8 @@ class Remove:
                 await self._remove_gossip_member(context, name)
             else:
                 await _remove(context, name, self.retry_policy)
+                if context.product.readds_running_servers and context.target.is_up(name):
+                    context.unwanted.add(name)
 
     async def _remove_gossip_member(self, context: RunContext, name: str) -> None:
         """The leader can re-add the server between two polls, so only its response is sure to show the removal."""
@@ -472,11 +474,18 @@ async def call_operator(context: RunContext, name: str, step: Operator, *, wait:
 
 def _check_product(context: RunContext, changes: tuple[tuple[str, str], ...], *, stops: bool = False) -> None:
     """End the run if the emulated product would reject these changes."""
-    if reason := context.product.refuses(changes, current_membership(context), stops=stops):
+    if reason := product_refusal(context, changes, stops=stops):
         raise context.violated(reason)
 
 
-def current_membership(context: RunContext) -> Membership:
+def product_refusal(context: RunContext, changes: tuple[tuple[str, str], ...], *, stops: bool = False) -> str:
+    """Return why the emulated product would reject these changes, or "" if its servers should get the request."""
+    if not context.has_safeguards and all(op == REMOVE for op, _ in changes):
+        return ""
+    return context.product.refuses(changes, _current_membership(context), stops=stops)
+
+
+def _current_membership(context: RunContext) -> Membership:
     """Return the members of the leader's configuration."""
     view = context.view()
     ids = context.target.ids

@@ -84,7 +84,7 @@ class RunContext:
         self.on_attempt: Callable[[str, str, str], None] = lambda *_: None  # takes the request, result, and reason
         self.on_unawaited: Callable[[str, Ticket], None] = lambda *_: None  # for an attempt with `wait: false`
         self.removal_count = 0
-        self.unwanted: set[str] = set()  # removed servers that a real product may add back without being asked
+        self.unwanted: set[str] = set()  # removed servers that a product may add back without being asked
         self.vacuous: list[str] = []  # messages about faults that had no effect
         self.holds: dict[str, Held] = {}
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
@@ -94,6 +94,7 @@ class RunContext:
         self.commands: list[RunningCommand] = []  # the `exec` steps whose exit codes haven't been checked
         self.always: tuple[Condition, ...] = ()
         self.product = PRODUCTS[RAFTSIM]
+        self.has_safeguards = True  # if false, the servers start any removal
         self.default_within_s = DEFAULT_WITHIN_S
         self.syntax = Syntax.PYTHON
         self.waits_for_leader = True  # whether an operator step waits if there's no leader to send its request to
@@ -317,7 +318,7 @@ class RunContext:
         return change_members((op, self.target.ids[name], self.target.address(name)) for op, name in changes)
 
     def report_re_added(self, name: str) -> None:
-        """Report that a real product's leader has undone a removal."""
+        """Report that a product's leader has undone a removal."""
         self.unwanted.discard(name)
         self.say(f"{self.product.title} re-added {name}, as it does while gossip reports a server as alive")
 

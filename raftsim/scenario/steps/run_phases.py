@@ -25,6 +25,7 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
     context.waits_for_leader = not scenario.violates  # A counterexample skips the steps that can't run immediately.
     await assign_initial_roles(context, scenario.cluster)
     context.product = scenario.cluster.product
+    context.has_safeguards = scenario.cluster.settings.protect_quorum
     context.default_within_s = scenario.cluster.default_within_s
     context.start_clients(scenario.clients)
     context.always = scenario.always

@@ -147,7 +147,7 @@ class Changes:
     def may_need_rollback(self, index: int, config: Config) -> bool:
         """Return whether the latest configuration is this leader's uncommitted change to a stricter quorum."""
         raft = self._server.raft
-        if not self._term_start <= raft.commit < index:
+        if not (raft.settings.protect_quorum and self._term_start <= raft.commit < index):
             return False
         committed = raft.configs[0][1]
         becomes_even = len(committed.voters) % 2 == 1 and len(config.voters) % 2 == 0
