@@ -6,11 +6,13 @@ independently lost, torn, or preserved. The real recovery code decides which wri
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from random import Random
 from typing import Final, Literal
 
 from raftsim.machine.user_errors import MachineError
-from raftsim.raft.log import Restored, SnapshotMeta
+from raftsim.raft.config import Config
+from raftsim.raft.log import HardState, Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.storage.data_dir import open_wal
 from raftsim.server.storage.errors import StorageError, as_storage_error
@@ -18,6 +20,7 @@ from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.layout import SNAPSHOTS, WAL
 from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import DiskContent, read_log
+from raftsim.server.storage.quorum_recovery import copy_with_members
 from raftsim.server.storage.snapshots import Snapshots
 from raftsim.server.storage.wal import Wal, WalSettings
 from raftsim.sim.disk_content import InFlightWork, OnDurable, Store
@@ -98,6 +101,14 @@ class ByteStore(Store):
 
     def refuse(self, reason: str) -> StorageError:
         return self._wal.refuse(reason)
+
+    def replace_members(self, members: Config, hard: HardState) -> None:
+        """Apply a peers.json file in one step, which no disk fault affects. The agent tier can interrupt a recovery."""
+        draft = SimFiles()
+        snapshots, wal = draft.directory(SNAPSHOTS), draft.directory(WAL)
+        copy_with_members(replace(self.peek(), hard=hard), members, self._snapshot_files, snapshots, wal, SETTINGS)
+        self._snapshot_files.take_files_of(snapshots)
+        self._wal_files.take_files_of(wal)
 
     def snapshot_indexes(self) -> list[int]:
         return [meta.index for meta, _ in self._wal.snapshots.list_with_sizes()]

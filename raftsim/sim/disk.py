@@ -137,9 +137,7 @@ class SimDisk(Disk):
         return self.store.start()
 
     def replace_members(self, members: Config, hard: HardState) -> None:
-        """Apply a peers.json file while the server is down. Raises ValueError if the disk stores bytes."""
-        if not isinstance(self.store, RecordStore):
-            raise ValueError("peers.json recovery requires a disk that stores records")
+        """Apply a peers.json file while the server is down."""
         self.store.replace_members(members, hard)
 
     def refuse(self, reason: str) -> StorageError:

@@ -4,7 +4,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from raftsim.raft.log import EntryId, Restored, SnapshotMeta
+from raftsim.raft.config import Config
+from raftsim.raft.log import EntryId, HardState, Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.storage.errors import StorageError
 
@@ -58,6 +59,9 @@ class Store(Protocol):
 
     def refuse(self, reason: str) -> StorageError:
         """Make every future startup fail with `reason`, and return the error that will be raised."""
+
+    def replace_members(self, members: Config, hard: HardState) -> None:
+        """Replace the hard state, and the members in every stored configuration, while the server is down."""
 
     def crash(self, in_flight: InFlightWork) -> int:
         """Simulate a machine crash that interrupts the in-flight work."""

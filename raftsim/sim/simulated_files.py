@@ -259,6 +259,12 @@ class SimDirectory(Directory):
         """The number of changes to the entries so far."""
         return self._durable_version + len(self._names) - 1
 
+    def take_files_of(self, other: SimDirectory) -> None:
+        """Replace this directory's files atomically and durably, without a disk operation that could fail."""
+        self.inodes = dict(other.inodes)
+        self._changed()
+        self._persist_entries()
+
     def persist(self, version: int) -> None:
         """Make the changes up to and including `version` durable."""
         self._names = self._names[version - self._durable_version :]

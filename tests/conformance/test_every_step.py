@@ -165,8 +165,7 @@ def test_cluster():
 
 
 def test_virtual_cluster():
-    """A file's disks store records by default, which `peers_json` needs."""
-    assert simulate(results_of_methods, **HEAD, disks={"form": "records"}) == results_of_file()
+    assert simulate(results_of_methods, **HEAD) == results_of_file()
 
 
 @pytest.mark.live

@@ -4,10 +4,11 @@ import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, index_of, put
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
+from raftsim.faults.kinds.disks import CorruptLog
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import LAGGING, OK, REFUSED, TransferLeadership
-from raftsim.sim.disk import BYTES, DiskModel
+from raftsim.sim.disk import BYTES, FORMS, DiskModel, Form
 from raftsim.sim.world import World
 from raftsim.storm.cluster_queries import converged, members
 from raftsim.trace.events import RESTORE, SNAPSHOT, Event
@@ -153,9 +154,11 @@ def survived(world: World) -> str:
     return survivor
 
 
+@pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("threshold", [3, 1000])
-def test_a_survivor_keeps_its_data(threshold: int) -> None:
-    world = World(3, seed=1, node_settings=NodeSettings(snapshot_threshold_entries=threshold, trailing_entries=1))
+def test_a_survivor_keeps_its_data(threshold: int, form: Form) -> None:
+    node_settings = NodeSettings(snapshot_threshold_entries=threshold, trailing_entries=1)
+    world = World(3, seed=1, node_settings=node_settings, disk=DiskModel(form=form))
     survivor = survived(world)
     world.write_peers_json(survivor, {survivor: True})
     world.restart(survivor)
@@ -178,8 +181,10 @@ def test_recovery_is_rejected_while_a_server_is_up() -> None:
         world.write_peers_json(survivor, {survivor: True})
 
 
-def test_peers_json_recovery_requires_a_record_store() -> None:
+def test_recovery_is_rejected_if_the_log_is_corrupt() -> None:
     world = World(1, seed=1, disk=DiskModel(form=BYTES))
+    world.run(2)
     world.stop("n1")
-    with pytest.raises(ValueError, match="requires a disk that stores records"):
+    world.faults.inject(CorruptLog("n1", 2))
+    with pytest.raises(ValueError, match="n1/raft/wal"):
         world.write_peers_json("n1", {"n1": True})

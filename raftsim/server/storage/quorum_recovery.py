@@ -43,7 +43,7 @@ from raftsim.raft.output import Write
 from raftsim.server.history import History, recover_history, recovered_hard_state
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.file_system import FileSystem
-from raftsim.server.storage.files import TEMPORARY, copy_files, publish
+from raftsim.server.storage.files import TEMPORARY, Directory, copy_files, publish
 from raftsim.server.storage.identity import Identity, check_identity, read_identity, write_identity
 from raftsim.server.storage.layout import IDENTITY_FILE, SNAPSHOTS, WAL
 from raftsim.server.storage.log_records import Position
@@ -226,21 +226,32 @@ def _write_new_state(
     raft: Path, restored: Restored, members: Config, aside: str, files: FileSystem, settings: WalSettings | None
 ) -> None:
     draft = raft / _DRAFT
-    snapshot = restored.snapshot
-    base = restored.base_index
-    snapshots = files.directory(draft / SNAPSHOTS)
-    if snapshot is not None:
-        state = Snapshots(files.directory(raft / SNAPSHOTS)).load(snapshot)
-        Snapshots(snapshots).save(replace(snapshot, config=members), state)
-        base = snapshot.index
-    entries = [_with_members(members, entry) for entry in restored.entries[base - restored.base_index :]]
-    with closing(Wal.open(files.directory(draft / WAL), Snapshots(snapshots), settings)) as wal:
-        wal.append([Write(0, restored.hard)])
-        for start in range(0, len(entries), _BATCH):
-            wal.append([Write(0, None, base + 1 + start, entries[start : start + _BATCH])])
+    old, new = files.directory(raft / SNAPSHOTS), files.directory(draft / SNAPSHOTS)
+    copy_with_members(restored, members, old, new, files.directory(draft / WAL), settings)
     publish(files.directory(draft), _ASIDE, aside.encode())
     files.rename(draft, raft / _READY)
     files.directory(raft).sync()
+
+
+def copy_with_members(
+    restored: Restored,
+    members: Config,
+    old_snapshots: Directory,
+    snapshots: Directory,
+    wal_directory: Directory,
+    settings: WalSettings | None,
+) -> None:
+    """Write `restored` to the empty `snapshots` and `wal_directory`, with `members` in place of every configuration."""
+    snapshot = restored.snapshot
+    base = restored.base_index
+    if snapshot is not None:
+        Snapshots(snapshots).save(replace(snapshot, config=members), Snapshots(old_snapshots).load(snapshot))
+        base = snapshot.index
+    entries = [_with_members(members, entry) for entry in restored.entries[base - restored.base_index :]]
+    with closing(Wal.open(wal_directory, Snapshots(snapshots), settings)) as wal:
+        wal.append([Write(0, restored.hard)])
+        for start in range(0, len(entries), _BATCH):
+            wal.append([Write(0, None, base + 1 + start, entries[start : start + _BATCH])])
 
 
 def _with_members(members: Config, entry: Entry) -> Entry:
