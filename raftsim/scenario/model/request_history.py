@@ -41,7 +41,8 @@ class RequestHistory:
         self._http_reads: list[Operation] = []
         self._has_opaque_call = False
         self.commands_since = inf  # when an `exec` step first started a command, which may change any variable
-        self.command_paths: set[str] = set()  # the variables that a program was seen writing
+        self.restored_paths: set[str] = set()  # the variables that a property test's client restored from a snapshot
+        self.program_paths: dict[str, float] = {}  # when such a client first wrote each variable. Its writes are added.
         self.command_deletions: set[tuple[str, int]] = set()  # the path and index of each write that a command deleted
         self.skipped_paths: set[str] = set()  # the variables that the output has reported as unchecked
         self.guaranteed_until = inf  # After this time, a correct cluster may lose writes or return old values.
@@ -106,6 +107,12 @@ class RequestHistory:
         outcomes = (sent.ticket.outcome for sent in self._requests if isinstance(sent.request, WriteVariable | Command))
         has_http_write = any(write.returned is not None for write in self._http_writes)
         return has_http_write or any(outcome is not None and outcome.kind == OK for outcome in outcomes)
+
+    def missing_indexes(self) -> dict[float, int]:
+        """Return, by the time of each read that found no variable, the index of the last change to any variable."""
+        reads = ((sent.called, sent.ticket.outcome) for sent in self._requests if read_in_request(sent.request))
+        results = ((called, outcome.value) for called, outcome in reads if outcome is not None and outcome.kind == OK)
+        return {called: result["index"] for called, result in results if result["variable"] is None}
 
     def operations(self) -> list[Operation]:
         """Return the successful reads, and the writes that took effect or may have.

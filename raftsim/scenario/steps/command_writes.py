@@ -1,4 +1,4 @@
-"""Allow for the writes of `exec` steps' commands, which the run's history lacks."""
+"""Allow for the writes of `exec` steps' commands, which the run's history lacks, and of a test's own client."""
 
 from collections import defaultdict
 from math import inf
@@ -12,7 +12,12 @@ from raftsim.scenario.steps.run_report import UNDECIDED
 
 
 def paths_changed_by_commands(context: RunContext) -> set[str]:
-    """Return the variables that the checks must skip, because a command is known to have changed them.
+    """Return the variables that a check must skip if it only knows the writes of the steps and client groups."""
+    return _paths_with_unrecorded_changes(context) | context.requests.program_paths.keys()
+
+
+def _paths_with_unrecorded_changes(context: RunContext) -> set[str]:
+    """Return the variables that every check must skip, because a command is known to have changed them.
 
     A variable is still checked if it has a read that such a change doesn't explain.
     """
@@ -25,42 +30,79 @@ def paths_changed_by_commands(context: RunContext) -> set[str]:
     changed = {read.key for read in reads if (read.key, read.output) not in written}
     _find_deletions(context, _missing_writes(operations) - requests.command_deletions)
     changed |= {path for path, _ in requests.command_deletions}
-    changed -= requests.command_paths | _unexplained_paths(context, operations)
+    changed -= requests.restored_paths | _unexplained_paths(context, operations)
     for path in sorted(changed - requests.skipped_paths):
         context.say(f"{path} isn't checked, because a command changed it")
     requests.skipped_paths |= changed
-    return changed | requests.command_paths
+    return changed | requests.restored_paths
 
 
-def without_commands_paths(context: RunContext, history: list[Operation]) -> list[Operation]:
-    """Return the history without the operations on skipped variables, except for those before the first command."""
-    paths = paths_changed_by_commands(context)
-    if not paths:
-        return history
-    since = context.requests.commands_since
-    return [
-        kept
-        for operation in history
-        for kept in (observable([operation], since, since) if operation.key in paths else [operation])
-    ]
+def without_commands_paths(
+    context: RunContext, history: list[Operation], *, has_program_writes: bool = False
+) -> list[Operation]:
+    """Return the history without the operations on skipped variables, except for those before the first change.
+
+    Set `has_program_writes` if the history includes the writes of a property test's client.
+    """
+    cutoffs = {} if has_program_writes else dict(context.requests.program_paths)
+    for path in _paths_with_unrecorded_changes(context):
+        cutoffs[path] = min(cutoffs.get(path, inf), context.requests.commands_since)
+    kept = []
+    for operation in history:
+        cutoff = cutoffs.get(operation.key)
+        kept += [operation] if cutoff is None else observable([operation], cutoff, cutoff)
+    return kept
 
 
 def history_failure(context: RunContext, problem: str, failed_check: str) -> Ended:
     """Return the failure for reads that contradict the recorded writes.
 
     A command's write of an earlier value, or a deletion that the servers don't remember, looks like a lost write. Only
-    an index that went backward tells them apart, and a product's indexes can start over.
+    the indexes tell them apart, and a product's indexes can start over.
     """
-    if context.requests.has_commands and (context.runs_product or not outdated_read(_operations(context))):
+    if context.requests.has_commands and (context.runs_product or not _indexes_prove_a_bug(context)):
         return Ended(UNDECIDED, f"unless a command changed the variable, this is a bug: {problem}", failed_check)
     return context.violated(problem, failed_check)
 
 
+def _indexes_prove_a_bug(context: RunContext) -> bool:
+    """Return whether a variable went back to an older version, or vanished although nothing can have deleted it."""
+    operations = _operations(context)
+    if outdated_read(operations):
+        return True
+    missing_indexes = context.requests.missing_indexes()
+    writes: dict[str, Operation] = {}  # each variable's last acknowledged write
+    for operation in _since_last_undo(context, operations):
+        write = writes.get(operation.key)
+        if operation.function == "put" and operation.index:
+            writes[operation.key] = operation
+        elif operation.function == "get" and write and (write.returned or inf) < operation.called:
+            found = missing_indexes.get(operation.called)
+            if found is not None and _is_never_deleted(context, write.key, range(write.index, found + 1)):
+                return True
+    return False
+
+
+def _is_never_deleted(context: RunContext, path: str, indexes: range) -> bool:
+    """`indexes` extend from a write to the last change that a later read saw. A deletion or a restore is a change."""
+    if len(indexes) <= 1:
+        return True
+    target, leader = context.target, context.last_view.leader()
+    if not isinstance(target, CommandTarget) or leader is None:
+        return False
+    return target.commands.deletions(leader, indexes).rule_out(path, indexes)
+
+
+def _since_last_undo(context: RunContext, operations: list[Operation]) -> list[Operation]:
+    """Return the operations that follow the last recovery or restore, either of which undoes writes."""
+    history = context.server_groups.history
+    since = max([-inf, *history.recovery_times, *(restore.ended for restore in history.restores)])
+    return [operation for operation in operations if operation.called >= since]
+
+
 def _unexplained_paths(context: RunContext, operations: list[Operation]) -> set[str]:
     """Return the variables that went back to an older version, or were missing without a known deletion."""
-    history = context.server_groups.history
-    since = max([-inf, *history.recovery_times, *(restore.ended for restore in history.restores)])  # These undo writes.
-    recent = [operation for operation in operations if operation.called >= since]
+    recent = _since_last_undo(context, operations)
     by_path: defaultdict[str, list[Operation]] = defaultdict(list)
     for operation in recent:
         by_path[operation.key].append(operation)

@@ -122,8 +122,14 @@ class Linearizable:
         checked.linearizable_reads, checked.linearizable_writes = _count_completed(list(verified.values()))
 
 
-def _check_linearizable(context: RunContext, history: list[Operation]) -> CheckResult:
-    result = check.linearizable(without_commands_paths(context, history), Map())
+def _check_linearizable(
+    context: RunContext, history: list[Operation], *, has_program_writes: bool = False
+) -> CheckResult:
+    checked = without_commands_paths(context, history, has_program_writes=has_program_writes)
+    result = check.linearizable(checked, Map())
+    if result.verdict == UNKNOWN and has_program_writes and context.requests.program_paths:
+        context.say("the variables that your client wrote aren't checked, because too many of its writes overlap")
+        return _check_linearizable(context, history)
     context.report.history_result = result
     if result.verdict == VIOLATED:
         raise history_failure(context, str(result), LINEARIZABILITY)
@@ -154,7 +160,8 @@ class Verify:
         if context.target.samples is None:
             await _verify_variables(context)
         else:
-            await _verify_commands(context)
+            await verify_commands(context, context.default_within_s)
+            check_hash_seeds(context)
         context.report.expectations += 1
         context.say("verify  ok", verb="verify")
 
@@ -170,13 +177,13 @@ async def _verify_variables(context: RunContext) -> None:
     operations.sort(key=lambda operation: operation.called)
     operations = across_recoveries(operations, history.recovery_times)
     for period in periods(operations, history.restores, without_overwritten):
-        result = _check_linearizable(context, period)
+        result = _check_linearizable(context, period, has_program_writes=True)
     context.report.history_result = replace(result, operations=len(operations))
     checked = context.report.checked
     checked.linearizable_reads, checked.linearizable_writes = _count_completed(operations)
 
 
-async def _verify_commands(context: RunContext) -> None:
+async def verify_commands(context: RunContext, within_s: float) -> None:
     """Verify a custom state machine without changing its state. The simulator has already checked its responses."""
     await _drained_histories(context)
 
@@ -186,7 +193,6 @@ async def _verify_commands(context: RunContext) -> None:
             return False
         return status["ready"] and status["applied_index"] == status["last_log_index"]
 
-    within_s = context.default_within_s
     if not await context.wait(leader_has_applied_everything, within_s):
         raise context.violated(
             f"verify: no leader applied its whole log within {context.limit(within_s)}",
@@ -194,7 +200,6 @@ async def _verify_commands(context: RunContext) -> None:
             advice=context.advisor().on_quorum(),
         )
     _check_nothing_lost(context, "verify")
-    check_hash_seeds(context)
 
 
 def _count_completed(history: list[Operation]) -> tuple[int, int]:

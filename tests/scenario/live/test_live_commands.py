@@ -115,10 +115,8 @@ def loses_write(cluster, path):
 
 
 @pytest.mark.live
-@pytest.mark.parametrize(
-    ("command", "verdict"), [("var put -force a value=other", "violated"), ("var purge a", "unknown")]
-)
-def test_write_that_is_lost_after_a_commands_change_never_passes(command, verdict):
+@pytest.mark.parametrize("command", ["var put -force a value=other", "var purge a"])
+def test_write_that_is_lost_after_a_commands_change_is_a_violation(command):
     launch = Cluster.launch("live", nodes=1, slack=SLACK)
     with pytest.raises(Ended, match="a = lost was lost") as end, launch as cluster:  # noqa: PT012
         cluster.wait_for_leader()
@@ -127,7 +125,18 @@ def test_write_that_is_lost_after_a_commands_change_never_passes(command, verdic
         cluster.verify()
         loses_write(cluster, "a")
         cluster.verify()
-    assert end.value.verdict == verdict
+    assert end.value.verdict == "violated"
+
+
+@pytest.mark.live
+def test_variable_that_vanishes_without_a_deletion_is_a_violation():
+    launch = Cluster.launch("live", nodes=1, slack=SLACK)
+    with pytest.raises(Ended, match="a = lost was lost") as end, launch as cluster:  # noqa: PT012
+        cluster.wait_for_leader()
+        loses_write(cluster, "a")
+        cluster.exec(f"{RAFTSIM} var put b value=other; {RAFTSIM} var purge b")
+        cluster.verify()
+    assert end.value.verdict == "violated"
 
 
 @pytest.mark.live
