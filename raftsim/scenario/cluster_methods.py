@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
-from typing import TYPE_CHECKING, Any, ClassVar, Final, overload
+from typing import TYPE_CHECKING, Any, Final, overload
 
 from raftsim.agent.client_environment import client_environment
 from raftsim.machine.variables import put_command
@@ -39,6 +39,9 @@ if TYPE_CHECKING:
     from raftsim.local_cluster.cluster_status import NodeStatus
 
 POLL_S: Final = 0.01
+# Without `within` or `default_within`, a request gives up early. A property test sends many that get no response.
+_REQUEST_S: Final = 1.0
+_VALUE_S: Final = 5.0
 _REPAIR_S: Final = 60
 _FIRST_PAUSE_S: Final = 0.05  # A recording has a step for each pause between retries, so they get longer.
 _LONGEST_PAUSE_S: Final = 0.4
@@ -46,9 +49,6 @@ _LONGEST_PAUSE_S: Final = 0.4
 
 class ClusterMethods(FaultShorthand):
     """A cluster whose steps run in `context`. Subclasses add what only their world has."""
-
-    _request_s: ClassVar[float] = 1.0  # the default for `within`
-    _value_s: ClassVar[float] = 5.0
 
     def __init__(self, context: RunContext, scenario: Scenario) -> None:
         # Use this for random choices, so that the same seed reproduces the same run.
@@ -104,7 +104,7 @@ class ClusterMethods(FaultShorthand):
     async def value(self, path: str, within: Duration | None = None, *, via: str | None = None) -> str | None:
         """Return the value stored by `write`, or None. Retries a failed read, and then raises TimeoutError."""
         self._require_variables()
-        outcome = await self._read(path, self._seconds(within, self._value_s), via)
+        outcome = await self._read(path, self._seconds(within, self._scenario.cluster.given_within_s or _VALUE_S), via)
         if outcome.kind != OK:
             raise TimeoutError(f"can't read {path}: {outcome.reason}")
         return written_value(outcome.value["variable"])
@@ -134,7 +134,7 @@ class ClusterMethods(FaultShorthand):
     async def _submit(
         self, request: ClientRequest, within: Duration | None, via: str | None, call: Call[Any] | None = None
     ) -> Outcome:
-        within_s = self._seconds(within, self._request_s)
+        within_s = self._seconds(within, self._scenario.cluster.given_within_s or _REQUEST_S)
         if via is None:
             via = self._entry_point()
             if via is None:

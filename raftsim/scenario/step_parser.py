@@ -23,7 +23,6 @@ class StepParser:
     """Parses Python values as if they appeared in `scenario`, and remembers the names that they bind."""
 
     def __init__(self, scenario: Scenario, target: Target) -> None:
-        self.within_s = scenario.cluster.default_within_s
         self.other_hosts: tuple[str, ...] = ()  # hosts that aren't servers, but whose links can have faults
         self._scenario = scenario
         self._is_live = target.events() is None
@@ -45,7 +44,7 @@ class StepParser:
         """Parse a value with `read`. Raises BadScenario for any problem, including those that `read` only notes."""
         notes = Notes()
         notes.election_s = self._scenario.cluster.settings.election_timeout_min_s
-        notes.within_s = self.within_s
+        notes.within_s = self._scenario.cluster.default_within_s
         try:
             parsed = read(python_values.field_of(value, notes, self.line()), self._names)
         except FieldError as error:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext, suppress
+from dataclasses import replace
 from math import inf
 from typing import Any, Final
 
@@ -18,24 +19,21 @@ from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Target, TargetError
 from raftsim.scenario.steps import run_phases
 from raftsim.scenario.steps.basic_actions import expect
-from raftsim.scenario.steps.final_checks import Verify, finish_batches
-from raftsim.scenario.steps.inject_and_repair import ClearFaults
+from raftsim.scenario.steps.final_checks import Verify, finish_batches, verify_commands
 from raftsim.scenario.steps.run_context import Ended, OnOutput, RunContext
 from raftsim.scenario.steps.run_report import LIVENESS, Report
 from raftsim.server.requests import OK
 from raftsim.testing.partial_history import PartialHistory
 
-WITHIN_S: Final = 20.0  # An election takes a fraction of a second, but it can take much longer on a busy machine.
+WITHIN_S: Final = 20.0  # for `default_within`. A server takes up to this long to answer a request.
 PASSIVE_VERBS: Final = frozenset({"until", "run", "throughout", "check", "expect", "verify", "pick", "get", "put"})
 _FINAL_READ_S: Final = 1.0  # A test may end without a quorum, which shouldn't hold up the next test.
 
 
 def require_fixture_support(scenario: Scenario) -> None:
     """Raise TargetError for a setting that no fixture can have."""
-    # Only steps drive background faults and `always`, and a fixture's time also passes between steps.
-    used = {"tier": scenario.tier != PROTOCOL, "background": scenario.background, "always": scenario.always}
-    if keys := [key for key, value in used.items() if value]:
-        raise TargetError(f"a cluster that serves your program doesn't support {', '.join(keys)}. Use Cluster instead")
+    if scenario.tier != PROTOCOL:
+        raise TargetError("a cluster that serves your program doesn't support tier. Use Cluster instead")
 
 
 def warn_about_faults(ineffective: list[str], location: tuple[str, int]) -> None:
@@ -47,8 +45,6 @@ def warn_about_faults(ineffective: list[str], location: tuple[str, int]) -> None
 class FixtureCluster(ClusterMethods):
     """A cluster whose history lacks some requests. `deletions` reports the variables that the program deleted."""
 
-    _request_s = _value_s = WITHIN_S
-
     def __init__(
         self,
         target: Target,
@@ -59,11 +55,10 @@ class FixtureCluster(ClusterMethods):
     ) -> None:
         context = RunContext(target, Report(scenario.name, scenario.file, seed), on_output)
         self._requests = context.requests = PartialHistory(target.now)
-        context.server_groups.has_followers_without_leader = True
-        super().__init__(context, scenario)
+        within_s = scenario.cluster.given_within_s or max(WITHIN_S, scenario.cluster.default_within_s)
+        super().__init__(context, replace(scenario, cluster=replace(scenario.cluster, given_within_s=within_s)))
         self._deletions = deletions
         self._unreported_faults: set[str] = set()
-        self._parser.within_s = max(WITHIN_S, scenario.cluster.default_within_s)
 
     @property
     def names(self) -> list[str]:
@@ -71,20 +66,20 @@ class FixtureCluster(ClusterMethods):
         return list(self._context.target.names)
 
     async def _begin(self) -> None:
-        await run_phases.begin(self._context, self._scenario)
-        self._context.default_within_s = self._parser.within_s
+        await run_phases.begin(self._context, replace(self._scenario, always=(), background=None))
         await self._wait_for_leader()
+        run_phases.start_background(self._context, self._scenario)  # The test only starts now.
 
     async def _run_step(self, step: Step) -> None:
         target = self._context.target
-        if isinstance(step.action, Verify) and not self._scenario.clients:
-            await self._verify_own_requests(step.action.within_s or self._context.default_within_s)
+        if isinstance(step.action, Verify) and (self._scenario.has_custom_machine or not self._scenario.clients):
+            verify = self._verify_commands if self._scenario.has_custom_machine else self._verify_own_requests
+            await finish_batches(self._context)
+            await verify(step.action.within_s or self._context.default_within_s)
             return
         await super()._run_step(step)
         if target.reference is not None and self._requests.guaranteed_until < inf:
             target.reference.end()
-        if isinstance(step.action, ClearFaults) and (down := [name for name in self.names if not target.is_up(name)]):
-            raise TargetError("; ".join(f"{name} failed to start: {target.halted(name)}" for name in down))
 
     async def _wait_for_leader(self, other_than: Servers = "", within: Duration | None = None) -> str:
         """Word a timeout for a test, which has no `until` step that the message could point to."""
@@ -115,9 +110,18 @@ class FixtureCluster(ClusterMethods):
         self._unreported_faults |= {watch.text for watch in context.effects.watches if watch not in earlier}
         del context.vacuous[reported:]
 
+    async def _verify_commands(self, within_s: float) -> None:
+        """Run the `verify` step for a custom state machine. Its replay in other processes follows the run."""
+        if not self._has_acknowledged_command():
+            raise TargetError("nothing to verify, because no command was acknowledged")
+        await verify_commands(self._context, within_s)
+
+    def _has_acknowledged_command(self) -> bool:
+        clients = self._context.server_groups.history.client_results.values()
+        return self._requests.has_acknowledged_write() or any(results.acked(0.0) for results in clients)
+
     async def _verify_own_requests(self, within_s: float) -> None:
         """Run the `verify` step, allowing for new values that the program wrote."""
-        await finish_batches(self._context)
         paths = self._requests.written_paths()
         if not paths:
             raise TargetError("nothing to verify, because no write() was acknowledged")
@@ -133,6 +137,7 @@ class FixtureCluster(ClusterMethods):
     async def _finish(self) -> list[str]:
         """Run the checks that end a test, and return a message for each fault that had no effect. Raises Ended."""
         context = self._context
+        context.always = ()  # The test is over, and a fixture may have changed the cluster since.
         await context.finish_commands()
         await expect(context, run_phases.final_conditions(self._scenario), "expect")
         with suppress(ClusterError):  # A broken server can't report what its faults did.

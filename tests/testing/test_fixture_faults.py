@@ -85,6 +85,7 @@ async def test_clear_faults_starts_the_servers_that_can_start(virtual_cluster):
     virtual_cluster.inject("partition", split="halves")
     virtual_cluster.kill(virtual_cluster.disk("n1", rot=2))
     virtual_cluster.inject("kill", "n2")
+    virtual_cluster.clear_faults()
     with pytest.raises(ClusterError, match="n1 failed to start"):
-        virtual_cluster.clear_faults()
+        virtual_cluster.restart("n1")
     await virtual_cluster.wait_for_leader()

@@ -15,6 +15,8 @@ import pytest
 from raftsim.faults.kinds.links import Cut
 from raftsim.scenario import BadScenario, Cluster, Ended, TargetError
 from raftsim.scenario.cluster_options import OPTIONS
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.runner import run_simulated
 from raftsim.testing import ClusterError, VacuousTestWarning, VirtualCluster, simulate
 from tests.docs.pages import REPOSITORY
 
@@ -119,6 +121,51 @@ def test_each_argument_of_partition_is_a_group():
         return len(row.fault.targets)
 
     assert in_both(cuts) == (6, 6)
+
+
+def test_follower_is_selected_during_an_election():
+    def kill_both(cluster):
+        return {cluster.kill("leader"), cluster.kill("follower"), cluster.kill("follower:1")}
+
+    assert in_both(kill_both) == ({"n1", "n2", "n3"},) * 2
+
+
+@pytest.mark.parametrize(("head", "is_skipped"), [("", False), ("violates: election safety\n", True)])
+def test_counterexample_skips_a_follower_during_an_election(head, is_skipped):
+    lines = []
+    steps = "steps: [{until: {leader: one}}, {crash: leader}, {crash: follower}]"
+    assert run_simulated(parse(f"name: a\n{head}{steps}", "a.yaml"), 0, lines.append).verdict == "pass"
+    assert any(line.text.startswith("skipped") for line in lines) == is_skipped
+
+
+def test_clear_faults_reports_a_server_that_cannot_start():
+    def clear(cluster):
+        cluster.kill(cluster.disk("n1", rot=2))
+        cluster.clear_faults()
+        return cluster.status("n1")
+
+    assert in_both(clear, disks={"form": "bytes"}) == (None, None)
+    lines = []
+    cluster = Cluster.simulated(on_output=lines.append, disks={"form": "bytes"})
+    cluster.wait_for_leader()
+    clear(cluster)
+    assert lines[-1].text.startswith("n1 failed to start: ")
+
+
+def test_default_within_applies_to_requests_and_steps():
+    async def main(cluster):
+        cluster.pause("all")
+        assert (await cluster.write("a", "b")).reason == "no response within 3 s"
+        with pytest.raises(Ended, match="3 s"):
+            await cluster.until({"leader": "one"})
+
+    simulate(main, default_within="3s")
+    cluster = Cluster.simulated(default_within="3s")
+    cluster.pause("all")
+    assert cluster.write("a", "b").reason == "no response within 3 s"
+    with pytest.raises(TimeoutError, match="within 3 s"):
+        cluster.value("a")
+    assert parse("{name: a, default_within: 3s, steps: [{put: 1}]}", "a.yaml").steps[0].action.within_s == 3
 
 
 def test_link_joins_exactly_two_hosts():

@@ -144,6 +144,7 @@ class Head(TypedDict, total=False):
     paper: str
     violates: str
     require_effects: bool
+    default_within: Duration
     tier: Tier
     cluster: ClusterSection
     settings: _Settings

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Collection
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final, cast
 
@@ -53,6 +54,7 @@ KEYS: Final[dict[str, Schema]] = {
     "name": {"type": "string", "pattern": f"^{NAME.pattern}$"},
     **dict.fromkeys(("about", "paper", "violates"), schemas.TEXT),
     "require_effects": schemas.BOOLEAN,
+    "default_within": schemas.DURATION,
     "vary": schemas.map_of(object_with(CHOICE_KEYS)),
     **dict.fromkeys(MACHINE_KEYS, schemas.TEXT),
     "tier": schemas.enum_of(TIERS),
@@ -101,6 +103,7 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         "settings", lambda field: read_settings.settings(field.with_misplaced(_PLACES), cluster), cluster
     )
     root.problems.election_s = cluster.settings.election_timeout_min_s
+    cluster = replace(cluster, given_within_s=block.get("default_within", Field.duration_s, None))
     root.problems.within_s = cluster.default_within_s
     zones = dict.fromkeys(cluster.zone_of.values())
     for zone in block.get("steps", _join_zones, []):

@@ -111,6 +111,7 @@ class ScenarioCluster:
     assumed_voters: tuple[str, ...] = ()  # servers with `voter: unknown`
     autopilot: AutopilotSettings | None = None  # as specified in the file; `node_settings` has their effect
     autopilot_known: bool = True  # if false, the product's defaults are only a guess
+    given_within_s: float | None = None  # the top-level key `default_within`
 
     @property
     def nodes(self) -> int:
@@ -119,6 +120,8 @@ class ScenarioCluster:
     @property
     def default_within_s(self) -> float:
         """The timeout for a wait that doesn't set `within`. It allows for the failover of a modeled product."""
+        if self.given_within_s is not None:
+            return self.given_within_s
         if not self.settings.own_timeout:
             return DEFAULT_WITHIN_S
         return max(DEFAULT_WITHIN_S, _SLOW_FAILOVER_TIMEOUTS * self.settings.election_timeout_min_s)

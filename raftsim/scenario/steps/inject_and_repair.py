@@ -153,8 +153,11 @@ class ClearFaults:
         context.effects.finish(context.background)
         clear_all_but_outages(table, self.kept)
         restarted = [name for name in context.target.names if table.repair(Outage, name)]
-        started = f": started {', '.join(restarted)}" if restarted else ""
-        context.say(f"clear_faults{started}", verb="clear_faults")
+        started = [name for name in restarted if context.target.is_up(name)]
+        context.say(f"clear_faults: started {', '.join(started)}" if started else "clear_faults", verb="clear_faults")
+        for name in restarted:
+            if name not in started:  # The cluster may work without it, and `restart` can require that it starts.
+                context.say(f"{name} failed to start: {context.target.halted(name)}")
 
 
 def clear_all_but_outages(table: FaultTable[Any], kept: tuple[type[AnyFault], ...] = ()) -> None:

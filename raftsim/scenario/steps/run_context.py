@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager
 from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
 from math import inf
@@ -215,18 +215,8 @@ class RunContext:
         """
 
         def predicate() -> bool:
-            self.batches.pump()
-            now = self.target.now()
-            for reads in self.reads:
-                reads.pump(now)
-            self.timed_actions.pump(now)
             self.check_commands()
-            view = self.view()
-            for condition in self.always:
-                if not condition.holds(view):
-                    self.report.line = condition.line
-                    raise self.violated(f"always {condition.text} no longer holds{condition.mismatches(view)}")
-            return holds(view)
+            return holds(self.pump())
 
         deadline = self.target.now() + limit_s
         end = min(deadline, self._until_s)
@@ -239,6 +229,26 @@ class RunContext:
                 if end < deadline:
                     raise Ended(STOPPED, f"the run was stopped after {self._until_s:g} s")
                 return False
+
+    @property
+    def has_background_work(self) -> bool:
+        """Whether `pump` has anything to do, now or later."""
+        is_scheduled = self.timed_actions.next_at < inf or any(reads.next_at < inf for reads in self.reads)
+        return bool(self.always) or is_scheduled or not self.batches.done
+
+    def pump(self) -> ObservedState:
+        """Send the requests and inject the faults that are due, check `always`, and return the state. Raises Ended."""
+        self.batches.pump()
+        now = self.target.now()
+        for reads in self.reads:
+            reads.pump(now)
+        self.timed_actions.pump(now)
+        view = self.view()
+        for condition in self.always:
+            if not condition.holds(view):
+                self.report.line = condition.line
+                raise self.violated(f"always {condition.text} no longer holds{condition.mismatches(view)}")
+        return view
 
     def check_commands(self) -> None:
         """Check the exit codes of the commands that have exited. Raises Ended."""
@@ -336,6 +346,9 @@ class RunContext:
         """
         view = self.view()
         selected = selector.find(view)
+        if not selected and self.waits_for_leader and not _skips_ineffective_steps.get():
+            # Counterexamples and generated steps are skipped instead, which their saved runs rely on.
+            selected = selector.find(replace(view, has_followers_without_leader=True))
         servers = tuple(filter(where, selected))
         if not servers:
             advice = "" if selected else self.advisor().on_selector(selector)

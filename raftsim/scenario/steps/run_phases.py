@@ -28,9 +28,14 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
     context.has_safeguards = scenario.cluster.settings.protect_quorum
     context.default_within_s = scenario.cluster.default_within_s
     context.start_clients(scenario.clients)
-    context.always = scenario.always
     for clock in scenario.clocks:
         drift_clock(context, clock)
+    start_background(context, scenario)
+
+
+def start_background(context: RunContext, scenario: Scenario) -> None:
+    """Start the background faults, and the checks of the `always` conditions."""
+    context.always = scenario.always
     if scenario.background is not None:
         background = BackgroundFaults(context, scenario.background)
         effect = Effect(background.count_effective, "none of the faults took effect")

@@ -14,14 +14,13 @@ from raftsim.base import child_interpreter
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.model.target import TargetError
 from raftsim.scenario.simulated.sim_target import SimTarget
-from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import RunContext
-from raftsim.sim.world import World
 from raftsim.testing.evidence_recorder import EvidenceRecorder
 from raftsim.testing.virtual.concurrent_faults import ConcurrentFaults
 from raftsim.testing.virtual.program_requests import ProgramRequests
 from raftsim.testing.virtual.program_run import LIMIT_S, ProgramRun, process_isolated
 from raftsim.testing.virtual.server_ports import ServerPorts
+from raftsim.testing.virtual.watched_world import WatchedWorld
 from raftsim.virtual import threads
 from raftsim.virtual.call_stacks import TEST_RUNNERS
 from raftsim.virtual.failure import Failure, Stop
@@ -30,35 +29,6 @@ from raftsim.virtual.process_patches import collect_earlier_runs, manual_garbage
 
 # `verify` replays a custom state machine in other processes.
 _REAL_TIME_MODULES: Final = (*TEST_RUNNERS, replay_processes.__name__, child_interpreter.__name__)
-
-
-class _WatchedWorld:
-    """Advances time as a step does, so that invariants, `always`, and `background` also apply while a client waits."""
-
-    def __init__(self, world: World, context: RunContext, failure: Failure) -> None:
-        self.is_advancing = False
-        self.is_watched = True
-        self._world = world
-        self._context = context
-        self._failure = failure
-
-    @property
-    def now(self) -> float:
-        return self._world.now
-
-    def advance(self, end: float, predicate: Callable[[], bool]) -> bool:
-        world, events = self._world, self._world.events
-        if not self.is_watched:
-            return world.advance(end, predicate)
-        self.is_advancing = True
-        try:
-            world.settle()
-            spending = self._context.spend(lambda _: world.events > events and predicate(), end - world.now)
-            return run_until_complete(spending)
-        except Exception as error:  # noqa: BLE001 - a client's retry loop would swallow it
-            self._failure.stop(error)
-        finally:
-            self.is_advancing = False
 
 
 class ExampleProgram:
@@ -77,7 +47,8 @@ class ExampleProgram:
         self.requests = ProgramRequests(world, context, recorder)
         self.ports = ServerPorts({}, acl=acl)
         self._context = context
-        self._watched = _WatchedWorld(world, context, self.failure)
+        self._watched = WatchedWorld(world, self.failure)
+        self._watched.context = lambda: context
         with ExitStack() as undo:
             collect_earlier_runs()
             undo.enter_context(process_isolated(len(world.names)))
@@ -91,7 +62,7 @@ class ExampleProgram:
             undo.enter_context(run.schedule.thread_adopted(self.ports.close))
             target.run_until = self._wait
             undo.callback(setattr, target, "run_until", world.run_until)
-            undo.callback(setattr, self._watched, "is_watched", False)  # noqa: FBT003
+            undo.callback(setattr, self._watched, "context", lambda: None)
             self._undo = undo.pop_all()
 
     def close(self) -> None:

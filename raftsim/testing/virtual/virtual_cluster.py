@@ -16,6 +16,7 @@ from raftsim.scenario.language.waiting import Awaited, awaited
 from raftsim.scenario.model.call_outcome import CallOutcome
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.steps.attempts import AttemptRequest, AttemptWatch
+from raftsim.scenario.steps.run_context import RunContext
 from raftsim.testing.fixture_cluster import PASSIVE_VERBS, FixtureCluster
 from raftsim.testing.virtual.concurrent_faults import ConcurrentFaults
 from raftsim.testing.virtual.request_moments import RequestMoments
@@ -32,8 +33,8 @@ from raftsim.virtual.sockets import CLIENT
 class VirtualCluster(Awaited, FixtureCluster):
     """A cluster of simulated servers that your program can reach, in virtual time.
 
-    Its methods are those of `Cluster`, except that you await the ones that let time pass, and `within` is 20 seconds by
-    default. You can pass `client`, the host that the program runs on, to `isolate`, `partition`, and `link`.
+    Its methods are those of `Cluster`, except that you await the ones that let time pass, and `default_within` is 20
+    seconds. You can pass `client`, the host that the program runs on, to `isolate`, `partition`, and `link`.
     """
 
     def __init__(
@@ -53,6 +54,7 @@ class VirtualCluster(Awaited, FixtureCluster):
         self._moments = requests
         self._failure = failure
         self._search_run = search_run
+        target.watched.context = self._context_to_watch
         self._parser.other_hosts = (CLIENT,)
         self._calls: list[tuple[Any, tuple[str, int]]] = []  # coroutines that may not have started, and their callers
 
@@ -100,6 +102,13 @@ class VirtualCluster(Awaited, FixtureCluster):
     def _block[T](self, steps: Coroutine[Any, Any, T]) -> T:
         with self._target.blocking():
             return super()._block(steps)
+
+    def _context_to_watch(self) -> RunContext | None:
+        """After a failure, the program's tasks need time to end, which the same failure would keep interrupting."""
+        return self._context if self._context.has_background_work and self._failure.error is None else None
+
+    def _has_acknowledged_command(self) -> bool:
+        return bool(self._target.durability.acked)
 
     def _end(self) -> list[str]:
         """Run `_finish`. This takes time, so the program's tasks must have ended."""

@@ -5,14 +5,20 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Final
+from typing import Any, Final
 
+from raftsim.check.commitment import Durability
+from raftsim.check.expected_state import ExpectedServer, ExpectedState
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.model.target import TargetError, Ticket
+from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, request_of
 from raftsim.scenario.simulated.sim_target import SimTarget
+from raftsim.sim.sample_requests import request_text
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.world import World
+from raftsim.testing.virtual.watched_world import WatchedWorld
+from raftsim.trace.events import APPLY, OUTCOME, REQUEST, RESTORE, START
+from raftsim.virtual.failure import Failure
 
 _POLL_S: Final = 0.005
 _SHORTEST_SLEEP_S: Final = 1e-6  # Rounding mustn't keep time from advancing.
@@ -22,12 +28,15 @@ _is_blocking: Final = ContextVar("is_blocking", default=False)
 class VirtualTarget(SimTarget):
     """Waits by sleeping, because only the `Schedule` may advance time while the program runs."""
 
-    def __init__(self, scenario: Scenario, world: World) -> None:
+    def __init__(self, scenario: Scenario, world: World, failure: Failure) -> None:
         super().__init__(scenario, world.seed, digested=False, world=world)
         self.seed = world.seed
         self.has_program = True
+        self.watched = WatchedWorld(world, failure)
+        self._durability: Durability | None = None
         if world.checkers is None:
             self.invariants = ()
+            self._durability = _tracked_commands(world) if scenario.has_custom_machine else None
 
     @contextmanager
     def blocking(self) -> Iterator[None]:
@@ -36,7 +45,7 @@ class VirtualTarget(SimTarget):
             yield
 
     async def wait_async(self, predicate: Callable[[], bool], limit_s: float) -> bool:
-        if not self.has_program:
+        if self.watched.is_advancing or not self.has_program:
             return self.wait(predicate, limit_s)
         deadline = self.now() + limit_s
         while not predicate():
@@ -54,7 +63,28 @@ class VirtualTarget(SimTarget):
         sent = request_of(request, EPOCH_NS + int(self.now() * 1e9), self.samples)
         return self.meter.timed(sent, lambda done: self._world.submit(name, sent, done))
 
+    @property
+    def durability(self) -> Durability:
+        """The record of the acknowledged commands, including the program's. It requires a custom state machine."""
+        if self._durability is not None:
+            return self._durability
+        assert self._world.checkers is not None
+        return self._world.checkers.durability
+
     def lost(self) -> list[str] | None:
-        if self._world.checkers is None:
-            raise TargetError("checking a custom state machine's commands requires cluster={'check_rules': True}")
-        return super().lost()
+        leader = self._world.leader()
+        return [] if leader is None else [request_text(data) for data in self.durability.lost(leader)]
+
+
+def _tracked_commands(world: World) -> Durability:
+    """Track the commands without Raft's other invariants, which a test may break on purpose by erasing disks."""
+    expected = ExpectedState()
+    durability = Durability(expected)
+
+    def listen(kind: str, handler: Callable[[ExpectedServer, Any], object]) -> None:
+        world.listeners[kind].append(lambda event: handler(expected.node(event.node), event.subject))
+
+    for kind in (START, REQUEST, APPLY, RESTORE, OUTCOME):
+        listen(kind, getattr(durability, f"on_{kind}"))
+    listen(APPLY, expected.on_apply)
+    return durability
