@@ -1,7 +1,8 @@
 """Ends a blocking retry loop that swallows every exception, such as `while True: try: ... except: continue`."""
 
+import dis
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from types import FrameType
 from typing import Any, Final
 
@@ -9,6 +10,8 @@ from raftsim.virtual.call_stacks import call_program, callers
 from raftsim.virtual.failure import Stop
 
 _STOPS_TOLERATED: Final = 100  # Cleanup code may legitimately run into a few.
+# Raising at one of these instructions skips the handler's cleanup, which makes Stop the context of later exceptions.
+_HANDLER_BOUNDARIES: Final = ("PUSH_EXC_INFO", "POP_EXCEPT")
 
 
 class ForcedUnwinding:
@@ -24,7 +27,7 @@ class ForcedUnwinding:
         if self._stops <= _STOPS_TOLERATED:
             self._trace_function = sys.gettrace()
         try:
-            next(_with_own_exception_state(step))
+            call_program(step)
         finally:
             if self._stops > _STOPS_TOLERATED:
                 sys.settrace(self._trace_function)
@@ -44,15 +47,8 @@ class ForcedUnwinding:
             sys.settrace(lambda *_: None)  # A frame's trace function only runs while tracing is on.
 
 
-def _with_own_exception_state(step: Callable[[], None]) -> Iterator[None]:
-    """Run a step in a generator, because a generator's current exception ends with it.
-
-    Raising from a trace function can skip a handler's cleanup, which would make Stop the context of later exceptions.
-    """
-    yield call_program(step)
-
-
-def _stop_on_next_line(_: FrameType, event: str, __: object) -> Callable[..., Any]:
-    if event == "line":
-        raise Stop
+def _stop_on_next_line(frame: FrameType, event: str, _: object) -> Callable[..., Any]:
+    if event == "line" and dis.opname[frame.f_code.co_code[frame.f_lasti]] not in _HANDLER_BOUNDARIES:
+        swallowed = sys.exception()
+        raise swallowed if isinstance(swallowed, Stop) else Stop  # A new Stop would be chained to this one.
     return _stop_on_next_line

@@ -7,7 +7,6 @@ import json
 import os
 import random
 import socket
-import subprocess
 import sys
 import threading
 import time
@@ -195,36 +194,32 @@ def test_endless_retries_fail_the_example(monkeypatch):
         once(retry)
 
 
-BARE_EXCEPT = """
-import time
-from hypothesis import Phase, given, settings
-from raftsim.testing import clusters
-from raftsim.testing.virtual import example_program
-
-example_program.LIMIT_S = 5
-
-@settings(max_examples=1, deadline=None, database=None, phases=[Phase.generate])
-@given(clusters())
-def retry(cluster):
-    assert cluster.http_address("n1")
+def retry_with_bare_except():
     while True:
         try:
             time.sleep(1)
-        except:
+        except:  # noqa: E722
             continue
 
-retry()
-"""
+
+def retry_with_suppress():
+    while True:
+        with suppress(BaseException):
+            time.sleep(1)
 
 
-def test_endless_retries_with_a_bare_except_fail_the_example(tmp_path):
-    """Breaking out of this loop leaves the thread with a current exception, so it gets its own process."""
-    done = subprocess.run(
-        [sys.executable, "-c", BARE_EXCEPT], cwd=tmp_path, capture_output=True, text=True, check=False
-    )
-    assert done.returncode == 1
-    assert "SimulationStalled" in done.stderr
-    assert "within 5 s of virtual time" in done.stderr
+@pytest.mark.parametrize("loop", [retry_with_bare_except, retry_with_suppress])
+def test_retries_that_swallow_everything_fail_without_a_spurious_context(loop, monkeypatch):
+    monkeypatch.setattr(example_program, "LIMIT_S", 5)
+
+    def retry(cluster):
+        assert cluster.address
+        loop()
+
+    with pytest.raises(SimulationStalled, match="within 5 s of virtual time") as caught:
+        once(retry)
+    assert caught.value.__cause__.__context__ is None
+    assert sys.exception() is None
 
 
 def test_client_cannot_swallow_a_violation():
