@@ -24,6 +24,8 @@ Patching the process:
 
 - `replacements.py`: what each standard library function does in virtual time
 - `stand_ins.py`: chooses between the real function and its replacement on every call
+- `stable_hashes.py`, `ordered_set.py`: give sets of threads, futures, and the like the same order in every run
+- `temporary_names.py`: repeats `tempfile`'s names without sharing them between processes
 - `captured_references.py`: finds the references to those functions that were stored before the run
 - `process_patches.py`: installs and removes the stand-ins
 - `isolation.py`: rejects calls that would reach the real world

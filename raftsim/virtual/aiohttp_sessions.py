@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any, Final
 
 from raftsim.virtual.event_loop import VirtualLoop
+from raftsim.virtual.ordered_set import OrderedSet
 
 START_REQUEST: Final = "_request"  # the `ClientSession` method that every request and WebSocket goes through
 
@@ -35,7 +36,7 @@ class Sessions:
             _loop=loop,
             _factory=partial(connector._factory, loop=loop),
             _conns=defaultdict(deque),
-            _acquired=set(),
+            _acquired=OrderedSet({}),
             _acquired_per_host=defaultdict(set),
             _waiters=defaultdict(OrderedDict),
             _cleanup_handle=None,
@@ -54,6 +55,11 @@ class Sessions:
             if hasattr(owner, name):
                 self._undo.callback(setattr, owner, name, getattr(owner, name))
                 setattr(owner, name, value)
+
+
+def close_connections_in_order(connector: Any) -> None:
+    """Make a new connector close its busy connections in the order that it acquired them, not by address."""
+    connector._acquired = OrderedSet({})
 
 
 def _is_from_outside(loop: asyncio.AbstractEventLoop) -> bool:

@@ -13,13 +13,14 @@ import queue
 import socket
 import sys
 import sysconfig
+import tempfile
 import threading
 import time
 import uuid
 from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from contextvars import Context
 from functools import cache
 from heapq import heappop, heappush
@@ -27,13 +28,26 @@ from itertools import count
 from math import inf
 from selectors import BaseSelector
 from typing import Any, Final
+from weakref import WeakKeyDictionary
+
+from raftsim.virtual.ordered_set import OrderedSet
 
 CHECKED_VERSIONS: Final = ("3.15",)
 
 RLOCK_REACQUIRE: Final = "_acquire_restore"  # the RLock method that `Condition.wait` calls when it wakes up
 BIND_TO_LOOP: Final = "_get_loop"  # the method that ties an asyncio lock or queue to the first loop that waits on it
 _POOL_WORKERS: Final = ("_threads", "_work_queue", "_idle_semaphore")
-_UUID_TIMESTAMPS: Final[tuple[str, ...]] = ("_last_timestamp", "_last_timestamp_v6", "_last_timestamp_v7")
+TEMPORARY_NAMES: Final = "_get_candidate_names"  # the `tempfile` function that returns the names to try for one file
+# A probe reports it if one of these classes is missing.
+RANDOM_NAMES: Final[type] = getattr(tempfile, "_RandomNameSequence", object)
+GATHERING_FUTURE: Final[type] = getattr(asyncio.tasks, "_GatheringFuture", object)
+SELECTOR_TRANSPORT: Final[type] = getattr(asyncio.selector_events, "_SelectorTransport", object)
+_UUID_STATE: Final = {
+    # `uuid` never goes back in time, so it would ignore the virtual clock.
+    **dict.fromkeys(("_last_timestamp", "_last_timestamp_v6", "_last_timestamp_v7")),
+    "_generate_time_safe": None,  # the system's `uuid1`, which reads the real clock
+    "_node": 0x02_00_00_00_00_01,  # a locally administered MAC address
+}
 _IMMUTABLE_TYPE: Final = 1 << 8  # Py_TPFLAGS_IMMUTABLETYPE
 
 
@@ -137,7 +151,7 @@ def pending_timers(loop: Any) -> list[tuple[Callable[..., object], tuple[object,
 @contextmanager
 def loop_converted(loop: Any, cls: type, selector: BaseSelector, convert: Callable[[float], float]) -> Iterator[None]:
     """Give a running selector loop another class and selector. `convert` must keep the order of the timers' times."""
-    old_class, old_selector, old_task_factory = type(loop), loop._selector, loop.get_task_factory()
+    old_class, old_selector = type(loop), loop._selector
     loop.__class__, loop._selector = cls, selector
     for timer in loop._scheduled:
         timer._when = convert(timer._when)
@@ -145,11 +159,15 @@ def loop_converted(loop: Any, cls: type, selector: BaseSelector, convert: Callab
         yield
     finally:
         loop.__class__ = old_class
-        loop.set_task_factory(old_task_factory)
         if loop.is_closed():
             old_selector.close()
         else:
             loop._selector = old_selector
+
+
+def close_generators_in_order(loop: Any) -> None:
+    """Make a new loop's `shutdown_asyncgens` close the generators in the order that they started, not by address."""
+    loop._asyncgens = OrderedSet(WeakKeyDictionary())
 
 
 def unbind_from_closed_loop(primitive: Any) -> None:
@@ -308,18 +326,23 @@ def raise_in_thread(thread_id: int, error: type[BaseException]) -> None:
     ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread_id), ctypes.py_object(error))
 
 
-# UUIDs
+# Names and IDs
 
 
 @contextmanager
-def fresh_uuid_timestamps() -> Iterator[None]:
-    """Hide the last timestamps that `uuid` used. It never goes back in time, so it would ignore the virtual clock."""
-    previous = {name: vars(uuid)[name] for name in _UUID_TIMESTAMPS}
-    vars(uuid).update(dict.fromkeys(previous))
-    try:
+def fresh_names_and_ids() -> Iterator[None]:
+    """Make UUIDs and the default names of threads independent of this machine and of earlier runs."""
+    state: dict[object, dict[str, Any]] = {
+        uuid: _UUID_STATE,
+        threading: {"_counter": count(1).__next__},
+        ThreadPoolExecutor: {"_counter": count().__next__},
+    }
+    with ExitStack() as undo:
+        for owner, attributes in state.items():
+            for name, value in attributes.items():
+                undo.callback(setattr, owner, name, getattr(owner, name))
+                setattr(owner, name, value)
         yield
-    finally:
-        vars(uuid).update(previous)
 
 
 # Probes
@@ -403,6 +426,13 @@ _PROBES: Final[dict[str, Callable[[], bool]]] = {
     "simulate locks": lambda: _has(threading.RLock(), RLOCK_REACQUIRE),
     "simulate conditions": lambda: _has(threading.Condition(), "_lock", RLOCK_REACQUIRE),
     "simulate threads": lambda: _has(threading.current_thread(), "_daemonic"),
+    "repeat the order of sets": lambda: object not in (GATHERING_FUTURE, SELECTOR_TRANSPORT),
+    "repeat names and IDs": lambda: (
+        _has(uuid, *_UUID_STATE)
+        and _has(tempfile, TEMPORARY_NAMES, "_RandomNameSequence")
+        and _has(threading, "_counter")
+        and _has(ThreadPoolExecutor, "_counter")
+    ),
     "simulate thread pools": lambda: (
         _has(ThreadPoolExecutor(1, "probe"), *_POOL_WORKERS) and _has(concurrent.futures.thread, "_threads_queues")
     ),

@@ -2,7 +2,7 @@
 
 import asyncio
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import Executor, ProcessPoolExecutor
 from contextlib import contextmanager
 from contextvars import Context
@@ -11,7 +11,7 @@ from typing import Any, Final, NoReturn, Protocol, Self
 
 from raftsim.virtual.actions import watch_timer
 from raftsim.virtual.call_stacks import is_asyncio_calling
-from raftsim.virtual.cpython_internals import loop_converted
+from raftsim.virtual.cpython_internals import close_generators_in_order, loop_converted
 from raftsim.virtual.failure import Failure, Stop
 from raftsim.virtual.isolation import is_simulated, note_outside_thread, outside_simulation, refusal, simulated
 from raftsim.virtual.socket_selectors import Ready, Selector
@@ -113,7 +113,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
     ) -> None:
         self._join(simulation, network, failure, wait, timeline, program_clock)
         super().__init__(self.alarm)
-        self.set_task_factory(self._make_task)
+        close_generators_in_order(self)
 
     @classmethod
     @contextmanager
@@ -128,7 +128,6 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         cls._join(loop, *arguments)
         now = loop._simulation.now
         with loop_converted(loop, cls, loop.alarm, lambda when: now + ceil(min(when - real_now_s, _LONGEST_TIMER_S))):
-            loop.set_task_factory(loop._make_task)
             yield
 
     def _join(
@@ -147,6 +146,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         self._simulation = simulation
         self._network = network
         self._sequence = 0  # counts futures, tasks, and timers
+        self._unnamed_tasks = 0
 
     def is_in_same_run(self, other: asyncio.AbstractEventLoop) -> bool:
         return isinstance(other, VirtualLoop) and other._simulation is self._simulation
@@ -195,9 +195,17 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         self._sequence += 1
         return _Future(self._sequence, self)
 
-    def _make_task(self, _: asyncio.AbstractEventLoop, *args: Any, **options: Any) -> asyncio.Task[Any]:
+    def create_task[T](self, coro: Coroutine[Any, Any, T], **options: Any) -> asyncio.Task[T]:
+        factory = self.get_task_factory()
+        if self.is_closed() or factory not in (None, asyncio.eager_task_factory):
+            return super().create_task(coro, **options)
         self._sequence += 1
-        return _Task(self._sequence, *args, loop=self, **options)
+        if factory is not None:
+            options.setdefault("eager_start", True)
+        if options.get("name") is None:  # asyncio's own counter continues from run to run.
+            self._unnamed_tasks += 1
+            options["name"] = f"Task-{self._unnamed_tasks}"
+        return _Task(self._sequence, coro, loop=self, **options)
 
     async def getaddrinfo(self, host: Any, port: Any, **_: Any) -> list[Any]:
         return self._network.getaddrinfo(host, port)

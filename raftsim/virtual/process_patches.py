@@ -1,5 +1,6 @@
 """Installs the stand-ins and the other process-wide settings that a run needs, and undoes them afterward."""
 
+import asyncio
 import gc
 import os
 import random
@@ -21,6 +22,7 @@ from raftsim.virtual.cpython_internals import (
 )
 from raftsim.virtual.isolation import warn
 from raftsim.virtual.replacements import CLOCK_METHODS, DATE, METHODS, STAND_INS
+from raftsim.virtual.stable_hashes import ORIGINALS, install_hashes
 from raftsim.virtual.stand_ins import StandIn
 
 # A class, such as `select.epoll`, is only replaced by name, because its methods and instances also refer to it.
@@ -101,7 +103,9 @@ def patched() -> Iterator[None]:
             remove_leftover_stand_ins()
             undo.callback(_captured_functions.mark_end_of_run)
             undo.callback(_restore_new_modules, set(sys.modules))
+            install_hashes()
             _patch_methods(undo)
+            _substitute_classes(undo)
             _captured_functions.replace(undo)
         _patch_functions(undo)
         yield
@@ -127,6 +131,13 @@ def _patch_class(owner: type, name: str, value: object, undo: ExitStack) -> None
         undo.callback(delattr, owner, name)
     else:
         undo.callback(set_class_attribute, owner, name, declared)
+
+
+def _substitute_classes(undo: ExitStack) -> None:
+    for subclass, original in ORIGINALS.items():
+        if getattr(asyncio, original.__name__) is original:  # A mock stays.
+            undo.callback(setattr, asyncio, original.__name__, original)
+            setattr(asyncio, original.__name__, subclass)
 
 
 def _patch_functions(undo: ExitStack) -> None:

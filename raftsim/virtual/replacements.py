@@ -3,6 +3,7 @@
 import _thread
 import asyncio
 import datetime as dt
+import inspect
 import os
 import queue
 import random
@@ -11,25 +12,29 @@ import selectors
 import socket
 import ssl
 import sys
+import tempfile
 import threading
 import time
-from collections.abc import Coroutine, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Awaitable, Coroutine, Iterable, Iterator
+from concurrent import interpreters
+from concurrent.futures import InterpreterPoolExecutor, ThreadPoolExecutor
 from functools import partial
 from types import ModuleType
 from typing import Any, Final, NoReturn
 
 import aiohttp
 
-from raftsim.virtual.aiohttp_sessions import START_REQUEST
+from raftsim.virtual.aiohttp_sessions import START_REQUEST, close_connections_in_order
 from raftsim.virtual.call_stacks import is_importing
-from raftsim.virtual.cpython_internals import BIND_TO_LOOP, RLOCK_REACQUIRE
+from raftsim.virtual.cpython_internals import BIND_TO_LOOP, RANDOM_NAMES, RLOCK_REACQUIRE, TEMPORARY_NAMES
 from raftsim.virtual.event_loop import VirtualLoop
 from raftsim.virtual.isolation import note_leak, refusal, simulated
 from raftsim.virtual.locks import get_item
 from raftsim.virtual.socket_selectors import Poll, Selector, make_select
 from raftsim.virtual.sockets import TcpSocket
+from raftsim.virtual.stable_hashes import numbering_methods
 from raftsim.virtual.stand_ins import Function, Method, Run, StandIn
+from raftsim.virtual.temporary_names import candidate_names
 from raftsim.virtual.threads import sleep
 from raftsim.virtual.timeline import Nanoseconds, Seconds
 
@@ -37,6 +42,7 @@ _PROCESSORS: Final = 28  # enough for `asyncio.to_thread` to get Python's maximu
 _SOCKET_IO: Final = ("accept", "recv", "recv_into", "recvfrom", "recvfrom_into", "send", "sendall", "sendfile")
 _SIMULATED_SELECTOR: Final = "_raftsim_selector"  # the attribute that holds a standard selector's replacement
 _REAL_LOOP: Final = "it would run in real time. Use asyncio's event loop instead, and create it inside the test."
+_REAL_INTERPRETER: Final = "another interpreter would run in real time. Use a thread instead."
 
 # These are the built-in classes even while freezegun has replaced the names in `datetime` with subclasses.
 DATETIME: Final[type] = next(cls for cls in dt.datetime.__mro__ if cls.__name__ == "datetime")
@@ -135,6 +141,16 @@ def _seed_global(run: Run, a: Any = None, version: int = 2) -> None:
     real_function(random, "seed")(_entropy(run).getrandbits(64) if a is None else a, version)
 
 
+def _temporary_names(run: Run) -> Iterator[str]:
+    return candidate_names(_entropy(run).randbytes(16), real_function(tempfile, TEMPORARY_NAMES)())
+
+
+def _next_random_name(_: Run, real: Function, names: Iterator[str]) -> Any:
+    """Keep the seed out of `tempfile`'s own generator, which the process goes on using after the run."""
+    with simulated(yes=False):
+        return real(names)
+
+
 # Sockets and event loops
 
 
@@ -190,6 +206,13 @@ def _set_event_loop(run: Run, loop: asyncio.AbstractEventLoop | None) -> None:
         real_function(asyncio, "set_event_loop")(loop)
 
 
+def _as_completed(_: Run, fs: Iterable[Awaitable[Any]], *, timeout: float | None = None) -> Any:
+    """Start coroutines in the given order. asyncio puts them in a set first, which orders them by address."""
+    if not inspect.isawaitable(fs):  # Otherwise, let asyncio report the mistake.
+        fs = [asyncio.ensure_future(awaitable) for awaitable in dict.fromkeys(fs)]
+    return real_function(asyncio, "as_completed")(fs, timeout=timeout)
+
+
 def _bind_to_loop(run: Run, real: Function, primitive: object) -> Any:
     run.schedule.bound_primitives[id(primitive)] = primitive
     return real(primitive)
@@ -198,6 +221,11 @@ def _bind_to_loop(run: Run, real: Function, primitive: object) -> Any:
 def _start_request(run: Run, real: Function, session: aiohttp.ClientSession, /, *args: Any, **options: Any) -> Any:
     run.sessions.adopt(session)
     return real(session, *args, **options)
+
+
+def _init_connector(_: Run, real: Function, connector: aiohttp.BaseConnector, /, **options: Any) -> None:
+    real(connector, **options)
+    close_connections_in_order(connector)
 
 
 # Threads
@@ -224,11 +252,14 @@ def _call_real(_: Run, real: Function, *args: Any, **options: Any) -> Any:
 
 
 def _submit(run: Run, real: Function, pool: ThreadPoolExecutor, /, *args: Any, **options: Any) -> Any:
+    if isinstance(pool, InterpreterPoolExecutor):
+        raise refusal("InterpreterPoolExecutor", _REAL_INTERPRETER)
     run.schedule.threads.adopt(pool)
     return real(pool, *args, **options)
 
 
 _reject_thread: Final = _rejecting("_thread", "the thread would run in real time. Use threading.Thread instead.")
+_reject_interpreter: Final = _rejecting("concurrent.interpreters", _REAL_INTERPRETER)
 _reject_epoll: Final = _rejecting("select.epoll", "use selectors.DefaultSelector, poll, or select instead")
 
 _FUNCTIONS: Final[dict[ModuleType, dict[str, Function]]] = {
@@ -256,7 +287,12 @@ _FUNCTIONS: Final[dict[ModuleType, dict[str, Function]]] = {
         "process_cpu_count": lambda _: _PROCESSORS,
     },
     random: {"seed": _seed_global},
-    asyncio: {"new_event_loop": lambda run: run.schedule.new_loop(), "set_event_loop": _set_event_loop},
+    tempfile: {TEMPORARY_NAMES: _temporary_names},
+    asyncio: {
+        "new_event_loop": lambda run: run.schedule.new_loop(),
+        "set_event_loop": _set_event_loop,
+        "as_completed": _as_completed,
+    },
     socket: {
         "getaddrinfo": lambda run, *args, **options: run.network.getaddrinfo(*args, **options),
         "gethostbyname": lambda run, host: run.network.resolve(host),
@@ -268,6 +304,7 @@ _FUNCTIONS: Final[dict[ModuleType, dict[str, Function]]] = {
         "epoll": _reject_epoll,
     },
     _thread: {"start_new_thread": _reject_thread, "start_joinable_thread": _reject_thread},
+    interpreters: {"create": _reject_interpreter},
 }
 
 # Some functions only exist on some systems.
@@ -298,6 +335,7 @@ def _io_methods() -> Iterator[Method]:
         yield Method(ssl.SSLSocket, name, _reject_real_socket)
     yield Method(asyncio.Runner, "run", _run_on_virtual_loop)
     yield Method(aiohttp.ClientSession, START_REQUEST, _start_request)
+    yield Method(aiohttp.BaseConnector, "__init__", _init_connector)
     for primitive in (asyncio.Lock, asyncio.Event, asyncio.Condition, asyncio.Semaphore, asyncio.Queue):
         yield Method(primitive, BIND_TO_LOOP, _bind_to_loop)
     if sys.platform != "win32":  # On Windows, the default selector just calls `select.select`.
@@ -320,6 +358,15 @@ def _thread_methods() -> Iterator[Method]:
         yield Method(lock_type, "acquire", _acquire, _note_outside_use)
         yield Method(lock_type, "__enter__", _acquire, _note_outside_use)
     yield Method(_thread.RLock, RLOCK_REACQUIRE, lambda run, *args: run.locks.reacquire(*args))
+    for name in ("exec", "call", "call_in_thread"):
+        yield Method(interpreters.Interpreter, name, _reject_interpreter)
 
 
-METHODS: Final = (*CLOCK_METHODS, Method(random.Random, "seed", _seed), *_io_methods(), *_thread_methods())
+METHODS: Final = (
+    *CLOCK_METHODS,
+    Method(random.Random, "seed", _seed),
+    Method(RANDOM_NAMES, "__next__", _next_random_name),
+    *_io_methods(),
+    *_thread_methods(),
+    *numbering_methods(),
+)

@@ -132,6 +132,10 @@ class TcpSocket(SocketWithoutFile):
     def __init__(self, *_: object, **__: object) -> None:
         """Do nothing, because `Network.new_socket` has already initialized the socket."""
 
+    def __hash__(self) -> int:
+        """Hash by descriptor instead of by address, so that set order is the same in every run."""
+        return self._file
+
     def begin(self, network: Network, file: int) -> None:
         self.mark_open()
         self.watchers: list[Callable[[int], None]] = []  # called with the descriptor when the socket may be ready

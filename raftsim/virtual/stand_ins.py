@@ -7,6 +7,7 @@ to any one run, and looks up the active run on every call.
 import asyncio
 import gc
 import threading
+from collections import Counter
 from collections.abc import Callable, Iterator, MutableMapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -53,6 +54,7 @@ class Run:
     thread_id: int = field(default_factory=threading.get_ident)  # the thread that runs the test
     locks: Locks = field(default_factory=Locks)
     sessions: Sessions = field(default_factory=Sessions)
+    objects_created: Counter[type] = field(default_factory=Counter)
 
 
 class _Active:
@@ -72,6 +74,11 @@ def activated(run: Run) -> Iterator[None]:
         run.sessions.restore()
         if run.stale_timestamps is not None:
             run.stale_timestamps.finish()
+
+
+def current_run() -> Run | None:
+    """Return the run that this thread belongs to, if any."""
+    return _active.run if _active.run is not None and is_simulated() else None
 
 
 def switch_to(run: Run | None) -> Run | None:

@@ -17,7 +17,7 @@ from raftsim.sim.world import World
 from raftsim.testing.virtual.connection_tap import ConnectionTap
 from raftsim.testing.virtual.server_ports import HTTP_PORT, ServerPorts, server_ips
 from raftsim.testing.virtual.wire_requests import HttpReader, RpcReader
-from raftsim.virtual.cpython_internals import fresh_uuid_timestamps
+from raftsim.virtual.cpython_internals import fresh_names_and_ids
 from raftsim.virtual.event_loop import Simulation
 from raftsim.virtual.failure import Failure
 from raftsim.virtual.isolation import leaks_reported, simulated
@@ -81,5 +81,5 @@ class ProgramRun:
     @contextmanager
     def active(self) -> Iterator[None]:
         """Put this thread in virtual time for the duration of the block."""
-        with seeded_random(self._seed), fresh_uuid_timestamps(), activated(self._run), simulated():
+        with seeded_random(self._seed), fresh_names_and_ids(), activated(self._run), simulated():
             yield
