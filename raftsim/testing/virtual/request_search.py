@@ -1,8 +1,9 @@
 """Runs a test once without faults, and then again for each of its requests and each fault that can strike it."""
 
+import heapq
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Sequence
-from itertools import zip_longest
+from collections.abc import Callable, Sequence
+from operator import itemgetter
 from typing import Final
 
 from raftsim.faults.request_menu import MENU, Part
@@ -61,9 +62,9 @@ class RequestSearch:
         limit = self._max_runs or max(_FEWEST_RUNS, min(MAX_RUNS, _REQUEST_BUDGET // (len(first.requests) or 1)))
         parents, runs = [first], 0
         for depth in range(1, self._depth + 1):
-            candidates = list(self._in_turns(parents))
-            chosen = candidates[: limit - runs]
-            self.coverage.add_runs_over_limit(len(candidates) - len(chosen), limit)
+            chosen = self._next_runs(parents, limit - runs)
+            possible = sum(len(self._next_faults(parent)) for parent in parents)
+            self.coverage.add_runs_over_limit(possible - len(chosen), limit)
             parents = []
             for number, (parent, planned) in enumerate(chosen):
                 self._progress.update(depth, number, len(chosen))
@@ -92,7 +93,7 @@ class RequestSearch:
         except KeyboardInterrupt:
             raise
         except BaseException as error:
-            difference = describe_difference(run, parent)
+            difference = "" if run.is_cut_short else describe_difference(run, parent)
             if not difference and _prevented_a_step(run, error):
                 self.coverage.prevented += 1
                 return False
@@ -104,10 +105,10 @@ class RequestSearch:
         self.coverage.add_rerun(run)
         return not run.missed
 
-    def _in_turns(self, parents: Sequence[SearchRun]) -> Iterator[tuple[SearchRun, PlannedFault]]:
-        """Yield the parents' next faults. They take turns, so that the first one can't use up all the runs."""
-        for turn in zip_longest(*map(self._next_faults, parents)):
-            yield from ((parent, planned) for parent, planned in zip(parents, turn, strict=True) if planned)
+    def _next_runs(self, parents: Sequence[SearchRun], count: int) -> list[tuple[SearchRun, PlannedFault]]:
+        """Return the parents' next `count` faults. They take turns, so that the first one can't use up all the runs."""
+        runs = ((turn, parent, planned) for parent in parents for turn, planned in enumerate(self._next_faults(parent)))
+        return [(parent, planned) for _, parent, planned in heapq.nsmallest(count, runs, key=itemgetter(0))]
 
     def _next_faults(self, parent: SearchRun) -> list[PlannedFault]:
         """Return the faults that can follow a run's own, with the most promising requests and faults first."""
@@ -127,7 +128,7 @@ class RequestSearch:
             and (request.status or fault.part is not Part.RESPONSE)
             and (last is None or request.number > last.number or fault.part is Part.RESPONSE)
         ]
-        return [planned for _, planned in sorted(ranked, key=lambda item: item[0])]
+        return [planned for _, planned in sorted(ranked, key=itemgetter(0))]
 
     def _targets(self, requests: Sequence[SeenRequest]) -> list[SeenRequest]:
         """Return the first two requests of each kind, and the last one, which is the one that ends a polling loop."""

@@ -53,6 +53,7 @@ class SearchRun:
         self.is_settled = False
         self.calls_settle = False  # whether the test itself settled the run
         self.end_s = 0.0
+        self.is_cut_short = True  # by a real-time event such as a timeout, or because it never started
         self._running_steps = 0
         self._during_steps: set[int] = set()
 
@@ -74,7 +75,8 @@ class SearchRun:
         """The faults in the plan that didn't strike."""
         return tuple(each for each in self.plan if each not in self.strikes or not self.strikes[each].has_struck)
 
-    def finish(self, now_s: float) -> None:
+    def finish(self, now_s: float, *, is_interrupted: bool) -> None:
+        self.is_cut_short = is_interrupted
         self.end_s = now_s
         for request in self.requests:
             for strike in request.strikes:
