@@ -18,6 +18,7 @@ _MARK: Final = (
     "raftsim(in_process=False, reuse=False, **settings): configure the raftsim_cluster fixture. The settings are those "
     "of Cluster.launch, such as nodes=5"
 )
+_CLUSTER: Final[pytest.StashKey[RaftsimCluster]] = pytest.StashKey()
 _REPORT: Final[pytest.StashKey[FailureReport]] = pytest.StashKey()
 
 
@@ -51,6 +52,18 @@ def pytest_runtest_call(item: pytest.Item) -> None:
         if "virtual_cluster" in getattr(item, "fixturenames", ()):
             message += ". Use the virtual marker for virtual_cluster"
         item.warn(VacuousTestWarning(message))
+
+
+@pytest.hookimpl(wrapper=True, specname="pytest_runtest_call")
+def pytest_end_background_work(item: pytest.Item) -> Generator[None]:
+    """Let a violation of `always` fail the test itself, rather than its teardown."""
+    try:
+        yield
+        if _CLUSTER in item.stash:
+            item.stash[_CLUSTER]._background.finish()
+    finally:
+        if _CLUSTER in item.stash:
+            item.stash[_CLUSTER]._background.stop()
 
 
 def _ignores_marker(item: pytest.Item) -> bool:
@@ -101,4 +114,6 @@ def raftsim_cluster(
 
     with cluster_for_test(request, _raftsim_pool, tmp_path_factory.getbasetemp()) as (cluster, report):
         request.node.stash[_REPORT] = report
+        request.node.stash[_CLUSTER] = cluster
         yield cluster
+        del request.node.stash[_CLUSTER]
