@@ -22,6 +22,7 @@ class ClientLink:
 
     def __init__(self, transport: asyncio.Transport, port: RpcPort) -> None:
         self._transport = transport
+        self._loop = asyncio.get_running_loop()  # A simulated server produces its outcomes outside this loop.
         self._service = port.service
         self._limits = port.limits
         self._time_slices = port.time_slices
@@ -85,7 +86,7 @@ class ClientLink:
             return
         response = Answer(number, outcome, self._service.leader_address() if outcome.forwarded else "")
         if has_list(outcome.value):
-            self._encoding[number] = asyncio.get_running_loop().create_task(self._encode(response))
+            self._encoding[number] = self._loop.create_task(self._encode(response))
         else:
             self._send(response, encode_answer(response), is_write=is_write)
 
@@ -104,7 +105,7 @@ class ClientLink:
             too_large = Outcome(UNKNOWN if is_write else REFUSED, reason=TOO_LARGE, detail=len(frame))
             frame = encode_answer(Answer(response.number, too_large, response.leader_address))
         if not self._answers:
-            asyncio.get_running_loop().call_soon(self._flush)
+            self._loop.call_soon(self._flush)
         self._answers.append(frame)
 
     def _flush(self) -> None:

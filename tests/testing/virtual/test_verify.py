@@ -1,6 +1,7 @@
 """`verify` covers the requests that a program sends to simulated servers itself."""
 
 import asyncio
+import threading
 
 import pytest
 import requests
@@ -62,6 +63,18 @@ def test_property_tests_client_may_undo_a_write(cluster, put):
     )
     cluster.verify()
     cluster.finish()
+
+
+def test_client_on_a_thread_gets_its_responses(cluster):
+    async def put(addresses):
+        async with Client(addresses) as client:
+            await client.put("a", {"value": "b"})
+
+    thread = threading.Thread(target=asyncio.run, args=[put(addresses(cluster))])
+    thread.start()
+    thread.join()
+    assert cluster.value("a") == "b"
+    cluster.verify()
 
 
 @pytest.mark.parametrize("is_lost", [False, True])
