@@ -17,7 +17,7 @@ from raftsim.sim.sample_requests import request_text
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.world import World
 from raftsim.testing.virtual.watched_world import WatchedWorld
-from raftsim.trace.events import APPLY, OUTCOME, REQUEST, RESTORE, START
+from raftsim.trace.events import APPLY, OUTCOME, REQUEST, RESTORE, START, Event
 from raftsim.virtual.failure import Failure
 
 _POLL_S: Final = 0.005
@@ -82,7 +82,10 @@ def _tracked_commands(world: World) -> Durability:
     durability = Durability(expected)
 
     def listen(kind: str, handler: Callable[[ExpectedServer, Any], object]) -> None:
-        world.listeners[kind].append(lambda event: handler(expected.node(event.node), event.subject))
+        def observe(event: Event) -> None:
+            handler(expected.node(event.node), event.subject)
+
+        world.listeners[kind].append(observe)
 
     for kind in (START, REQUEST, APPLY, RESTORE, OUTCOME):
         listen(kind, getattr(durability, f"on_{kind}"))
