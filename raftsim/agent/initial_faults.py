@@ -1,7 +1,7 @@
 """Read faults.json at startup. It holds previously injected faults, and settings that have no configuration key.
 
 Scenarios and drills write this file for servers that run with `-faults`. Operators don't need it. It can also
-specify a `leadership_log`, which a request can't, because the server writes to that path.
+specify `leadership_log` and `interceptions`, which a request can't, because the server writes to those paths.
 """
 
 from collections.abc import Mapping
@@ -17,6 +17,7 @@ from raftsim.base.input.nesting import load_json
 from raftsim.base.input.size import within_size
 from raftsim.base.quoting import quoted
 from raftsim.network.faults import Faults
+from raftsim.network.interception_files import InterceptionFiles
 from raftsim.network.leadership_log import LeadershipLog
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
@@ -40,6 +41,8 @@ def read_initial_faults(
         if (log_path := document.pop("leadership_log", None)) is not None:
             with suppress(OSError):  # The cluster's directory may have moved. The faults still apply.
                 faults.record_leadership(LeadershipLog(Path(log_path)))
+        if (directory := document.pop("interceptions", None)) is not None:
+            faults.interceptions = InterceptionFiles(Path(directory))
         faults.change(document)
     except FileNotFoundError:
         pass

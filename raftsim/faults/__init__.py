@@ -7,6 +7,7 @@
 - `table.py`: injects and clears faults, and tracks the active ones
 - `index.py`: finds active faults by class and location
 - `request_menu.py`: the faults that strike one request of a client, which combine these with a lost or late message
+- `interception.py`: aims one of those at a method and a path, for the `intercept` step
 - `partition_shapes.py`: the links that each kind of partition cuts
 
 ARCHITECTURE.md explains how to add a fault.

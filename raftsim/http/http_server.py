@@ -10,6 +10,7 @@ from aiohttp import web
 
 from raftsim.http.client_connection import TOO_MANY, TOO_MANY_FROM_CLIENT, ClientConnection
 from raftsim.http.errors import HttpError
+from raftsim.http.interceptor import Interceptor
 from raftsim.http.log_filter import is_own_error
 from raftsim.http.origin_check import refusal
 from raftsim.http.responder import LOGGER, Responder
@@ -63,6 +64,7 @@ class HttpServer:
         cpu_clock: CpuClock | None = None,
         files: FileSystem = OS_FILES,
         filter_workers: bool = False,
+        interceptor: Interceptor | None = None,
     ) -> None:
         self.port = port  # if 0, start() replaces it with the actual port
         self._hosts = [hosts] if isinstance(hosts, str) else hosts
@@ -74,7 +76,15 @@ class HttpServer:
         self._names = tuple(names)
         self._open: dict[asyncio.BaseProtocol, ClientConnection] = {}
         self._responder = Responder(
-            agent, self._open, lambda: self._limits, self._reject_cross_origin, bursts, cpu_clock, files, filter_workers
+            agent,
+            self._open,
+            lambda: self._limits,
+            self._reject_cross_origin,
+            bursts,
+            cpu_clock,
+            files,
+            filter_workers,
+            interceptor,
         )
         self._responder.extra_headers = extra_headers or {}
         self._tls = tls

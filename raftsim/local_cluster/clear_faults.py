@@ -9,7 +9,14 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.log_corruption import restore_log
-from raftsim.local_cluster.node_faults import NO_FAULTS, Sections, read_faults, send_faults, store_faults
+from raftsim.local_cluster.node_faults import (
+    NO_FAULTS,
+    Sections,
+    interceptions_in,
+    read_faults,
+    send_faults,
+    store_faults,
+)
 from raftsim.server.faults.clock_model import ClockModel
 
 
@@ -21,6 +28,7 @@ def clear_faults(cluster: LocalCluster) -> list[str]:
     for node in cluster.nodes.values():
         restore_log(node)
         store_faults(node, NO_FAULTS)
+    interceptions_in(cluster.directory).disarm()
     action_log.note(cluster.directory, action_log.Action(time.time(), action_log.CLEAR, ""))
     unresponsive = []
     without_clock = {section: value for section, value in NO_FAULTS.items() if section != "clock"}

@@ -14,7 +14,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.injected_fault import InjectedFault, Settings
 from raftsim.local_cluster.link_fault_groups import CUT, Link, group_link_faults
 from raftsim.local_cluster.log_corruption import corrupt_offsets
-from raftsim.local_cluster.node_faults import Sections, read_faults
+from raftsim.local_cluster.node_faults import Sections, interceptions_in, read_faults
 
 INDEFINITE_S: Final = 1e8  # threshold above which a stall is treated as indefinite
 _USUAL_QUEUE_BYTES: Final = 1 << 20  # `NetworkModel`'s default. Importing that class would load the server.
@@ -23,7 +23,7 @@ _DISTRIBUTIONS: Final = {"exponential": "exp"}  # the names that differ in a sce
 
 
 def faults_in_effect(cluster: LocalCluster) -> list[InjectedFault]:
-    """Return the link faults, and then each server's. Paused and dead processes are in `LocalCluster.status`."""
+    """Return the faults of links, servers, and requests. Paused and dead processes are in `LocalCluster.status`."""
     nodes = dict(cluster.nodes)
     credentials = cluster.credentials
     with DeferredSignals(), ThreadPoolExecutor(max(1, len(nodes))) as pool:  # See `query_all`.
@@ -32,7 +32,11 @@ def faults_in_effect(cluster: LocalCluster) -> list[InjectedFault]:
         name: {**faults, "rot": corrupt_offsets(node)}
         for (name, node), faults in zip(nodes.items(), sections, strict=True)
     }
-    return list_faults(by_name, {node.plan.id: name for name, node in nodes.items()}, time.monotonic())
+    faults = list_faults(by_name, {node.plan.id: name for name, node in nodes.items()}, time.monotonic())
+    for aim in interceptions_in(cluster.directory).waiting().values():
+        settings = ("request", f"{aim.method} {aim.path}"), ("fault", aim.fault), ("nth", str(aim.nth))
+        faults.append(InjectedFault("intercept", (tuple(nodes),), settings))
+    return faults
 
 
 def list_faults(by_name: Mapping[str, Sections], names: Mapping[str, str], now_s: float) -> list[InjectedFault]:

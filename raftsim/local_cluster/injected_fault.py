@@ -17,7 +17,7 @@ class InjectedFault:
     `groups` holds the affected server, the sides of a partition, or the senders and then the receivers of links.
     """
 
-    kind: str  # isolate, partition, link, hold, or the name of a server's fault, such as disk
+    kind: str  # isolate, partition, link, hold, intercept, or the name of a server's fault, such as disk
     groups: tuple[tuple[str, ...], ...]
     settings: Settings = ()
     is_two_way: bool = False  # whether the links in the opposite direction have the same fault

@@ -22,6 +22,7 @@ from raftsim.local_cluster.local_node import (
     read_object,
     write_atomically,
 )
+from raftsim.network.interception_files import InterceptionFiles
 
 Sections = Mapping[str, Any]
 
@@ -90,6 +91,11 @@ def cut_off(node: ClusterNode, peers: Iterable[ClusterNode], credentials: Creden
     sections = {"links": {**links, "cuts": sorted(cuts)}}
     store_faults(node, sections)
     send_faults(node, sections, credentials)
+
+
+def interceptions_in(cluster_directory: Path) -> InterceptionFiles:
+    """Return the faults that are aimed at single requests, which all the servers share."""
+    return InterceptionFiles(cluster_directory.absolute() / "interceptions")
 
 
 def forget_process_faults(node: ClusterNode) -> None:

@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from raftsim.network.clock import FaultyClock
 from raftsim.network.disk_faults import DiskFaults
+from raftsim.network.interception_files import InterceptionFiles
 from raftsim.network.leadership_log import LeadershipLog
 from raftsim.network.link_faults import Hold, LinkFaults
 from raftsim.network.slow_applies import SlowApplies
@@ -43,6 +44,7 @@ class Faults:
         self.applies = SlowApplies()
         self.acts: Final[dict[str, Callable[[Any], None]]] = {APPLY: self.applies.applied, DELIVER: self._delivered}
         self.leadership_log: LeadershipLog | None = None
+        self.interceptions: InterceptionFiles | None = None
         self._messages = 0
         self._sections: dict[str, Any] = {}
 

@@ -10,7 +10,7 @@ from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.old_protocols import protocol_problem
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.exec_command import NEEDS_LIVE, Exec
-from raftsim.scenario.steps.fault_actions import Hold
+from raftsim.scenario.steps.fault_actions import Hold, InterceptStep
 from raftsim.scenario.steps.scenario_parts import all_steps
 from raftsim.sim.server_config import Observer
 from raftsim.sim.server_identities import Members
@@ -49,7 +49,7 @@ def tier_problem(scenario: Scenario) -> str:
     for step in all_steps(scenario.steps):
         if isinstance(step.action, Exec):
             return f"{_located(step, scenario)} {NEEDS_LIVE}"
-        if isinstance(step.action, Hold) and scenario.tier == AGENT:
+        if isinstance(step.action, Hold | InterceptStep) and scenario.tier == AGENT:
             return f"{_located(step, scenario)} controls single messages, which only the protocol tier can do"
     return ""
 

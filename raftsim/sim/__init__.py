@@ -10,6 +10,7 @@
 - `network.py`: links, and manual control over held messages
 - `connections.py`: TCP connections between servers and client programs
 - `request_faults.py`: faults that strike one request of a client
+- `interceptions.py`: counts the requests that an `intercept` step waits for
 - `disk.py`, `disk_faults.py`, and `file_primitives.py`: disk timing and disk faults
 - `disk_content.py`: the interface to a disk's contents. `record_store.py` implements it with in-memory records.
   `byte_store.py` runs the real write-ahead log on `simulated_files.py`, so the real recovery code decides which writes

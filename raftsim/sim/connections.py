@@ -13,7 +13,7 @@ from functools import partial
 from random import Random
 from typing import Any, Final, Protocol
 
-from raftsim.server.faults.link_model import CUT, LinkModel
+from raftsim.server.faults.link_model import CUT, STRUCK, LinkModel
 from raftsim.server.peer_messages import Packet
 from raftsim.sim.simulation import Simulation, notify
 from raftsim.trace.events import CRASH, DELIVER, SEND, Event
@@ -89,6 +89,7 @@ class End:
         self._packets = 0  # the number of packets sent
         self._next = 1  # the sequence number of the next packet to deliver
         self._out_of_order: dict[int, tuple[str, bytes]] = {}  # packets that arrived out of order
+        self._in_tap: list[Packet] = []  # Their events wait, because the tap may hold or discard them.
         self._waiting = 0  # the number of packets that the server hasn't read yet
 
     # Methods called by the program
@@ -146,6 +147,17 @@ class End:
         if not self.closed:
             self._lose(errno.ETIMEDOUT)
 
+    def record_arrival(self, number: int, packet: Packet) -> None:
+        if self.tap is not None and number == self._next:
+            self._in_tap.append(packet)
+        else:
+            self.machine.emit(DELIVER, packet)
+
+    def record_loss(self) -> None:
+        """Record that the tap has discarded the packets that it was holding."""
+        while self._in_tap:
+            self._connections.network.drop(self.machine, self._in_tap.pop(0), STRUCK)
+
     def arrive(self, number: int, kind: str, data: bytes) -> None:
         """Buffer a packet, and deliver it once all earlier packets have been delivered."""
         self._out_of_order[number] = kind, data
@@ -160,6 +172,8 @@ class End:
         self._when_running(partial(callback, self))
 
     def handle(self, kind: str, data: bytes) -> None:
+        while self._in_tap:
+            self.machine.emit(DELIVER, self._in_tap.pop(0))
         if kind == CONNECT:
             self._connections.accept(self)
         elif kind == ACCEPT or self.on_open is not None:
@@ -255,7 +269,7 @@ class _Transit:
             network.drop(machine, packet, CUT)
             self._schedule_retransmit()
             return
-        machine.emit(DELIVER, packet)
+        self._sender.peer.record_arrival(self._number, packet)
         self._deliver(None)
 
     def _deliver(self, _: None) -> None:

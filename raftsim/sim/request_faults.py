@@ -1,7 +1,7 @@
 """Applies the faults in faults/request_menu.py to the requests that clients send to a simulated cluster.
 
 Whatever carries the requests reports each one to `RequestFaults.arrive`, and its response to `respond`. Whatever
-chooses the faults is one of the `choosers`, and calls `add_strike`.
+chooses the faults is one of the `choosers`, and calls `add_strike`. The world's `interceptions` choose after those.
 """
 
 from collections.abc import Callable
@@ -146,6 +146,7 @@ class RequestFaults:
         )
         for choose in tuple(self.choosers):
             choose(request)
+        self._intercept(request)
         pass_on = partial(self._pass_on, request, Part.REQUEST, message)
         if strike := request.strike_on(Part.SERVERS):
             self._strike_servers(request, strike, pass_on)
@@ -162,6 +163,20 @@ class RequestFaults:
         self._late = [(late, strike) for late, strike in self._late if not strike.is_over]
         self._pass_on(request, Part.RESPONSE, message)
 
+    def _intercept(self, request: SeenRequest) -> None:
+        """Let every interception count the request, and the oldest one that's due strike it."""
+        due = [each for each in self._world.interceptions if each.count(request.method, request.path)]
+        for interception in due:
+            fault = interception.aim.fault
+            if request.allows(fault) and request.strike_on(fault.part) is None:
+                interception.strike = request.add_strike(fault)
+                return
+
+    def _record(self, request: SeenRequest, strike: Strike) -> None:
+        if not strike.has_struck:
+            strike.has_struck = True
+            self._world.record_request_fault(request.server, strike.fault, f"{request.method} {request.path}")
+
     def _running_voters(self, leader: str | None) -> list[str]:
         world = self._world
         node = world.hosts[leader].node if leader else None
@@ -172,7 +187,7 @@ class RequestFaults:
         if strike is None:
             message.deliver()
             return
-        strike.has_struck = True
+        self._record(request, strike)
         match strike.fault.delivery:
             case Delivery.RESET:
                 message.reset()
@@ -193,13 +208,13 @@ class RequestFaults:
         leader = request.leader or ""
         match strike.fault.name:
             case "isolate" | "isolate-early":
-                self._begin_outage(strike, Isolate(request.server))
+                self._begin_outage(request, strike, Isolate(request.server))
             case "kill-leader":
-                self._begin_outage(strike, Crash(leader))
+                self._begin_outage(request, strike, Crash(leader))
             case "kill-voter":
-                self._begin_outage(strike, Crash(request.other_voter or ""))
+                self._begin_outage(request, strike, Crash(request.other_voter or ""))
             case "kill-after-append":
-                self._after_append(request, partial(self._begin_outage, strike, Crash(leader)))
+                self._after_append(request, partial(self._begin_outage, request, strike, Crash(leader)))
             case "move-leader" | "isolate-as-leader":
                 successor = self._world.ids[request.next_leader or ""]
                 self._world.submit(leader, TransferLeadership(id=successor))
@@ -211,24 +226,25 @@ class RequestFaults:
             pass_on()
 
     def _finish_handover(self, request: SeenRequest, strike: Strike, pass_on: Callable[[], None]) -> None:
-        strike.has_struck = True
+        self._record(request, strike)
         has_moved = self._world.leader() == request.next_leader
         strike.detail = f"{request.leader} {'handed' if has_moved else 'tried to hand'} over to {request.next_leader}"
         if strike.fault.name == "isolate-as-leader":
-            self._begin_outage(strike, Isolate(request.server))
+            self._begin_outage(request, strike, Isolate(request.server))
         pass_on()
 
-    def _begin_outage(self, strike: Strike, fault: Crash | Isolate) -> None:
+    def _begin_outage(self, request: SeenRequest, strike: Strike, fault: Crash | Isolate) -> None:
         world = self._world
-        if strike.is_over or (row := world.faults.try_inject(fault)) is None:
+        if strike.is_over or fault.unmet_precondition(world):
             return
+        self._record(request, strike)
+        row = world.faults.inject(fault)
         outage = strike.outage = ServerOutage(fault, world.now)
 
         def record_end() -> None:
             outage.end_s = world.now
 
         row.on_end = record_end  # A step can also end the fault.
-        strike.has_struck = True
         strike.undo = partial(world.faults.clear, [row])
         world.after(strike.outage_s, strike.end)
 

@@ -17,7 +17,9 @@ from raftsim.check.all_checkers import INVARIANTS, Checkers
 from raftsim.check.expected_state import Limits
 from raftsim.check.violation import Violation
 from raftsim.faults.fault import EffectCount
+from raftsim.faults.interception import Intercept
 from raftsim.faults.partition_shapes import is_partial
+from raftsim.faults.request_menu import RequestFault
 from raftsim.faults.table import FaultTable
 from raftsim.machine.base import Listener, Machine
 from raftsim.machine.standard import standard_machine
@@ -38,6 +40,7 @@ from raftsim.server.status_types import ServerStatus
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.disk_faults import DiskFaults
 from raftsim.sim.host import Host
+from raftsim.sim.interceptions import Interception
 from raftsim.sim.joining import Contacts
 from raftsim.sim.reference_machine import EQUAL_ANSWERS, Reference
 from raftsim.sim.sample_requests import Samples
@@ -45,7 +48,7 @@ from raftsim.sim.server_config import Observer, RaftFactory, ServerConfig
 from raftsim.sim.server_identities import Identity, Members, first_incarnation
 from raftsim.sim.simulation import PendingOutcome, Simulation
 from raftsim.sim.versions import INVARIANTS_ACROSS_VERSIONS
-from raftsim.trace.events import FAULT, OUTCOME, REQUEST, SERVER_EVENTS
+from raftsim.trace.events import FAULT, OUTCOME, REQUEST, REQUEST_FAULT, SERVER_EVENTS
 
 MAX_TIMERS: Final = 1000  # Maximum number of timers per caption. The oldest timers are omitted.
 EARLIER_CLUSTER_S: Final = 3.0  # long enough for an election and replication
@@ -117,6 +120,7 @@ class World(Simulation[Host]):
             names, seed=seed, network=network, checkers=invariants, strict=strict, observers=observers, slot_s=slot_s
         )
         self.faults: FaultTable[World] = FaultTable(self)
+        self.interceptions: list[Interception] = []
         self._machine = machine
         self._pings_since: float | None = None
         self._timers: dict[tuple[str, float], float] = {}  # start times, keyed by server and deadline
@@ -378,6 +382,21 @@ class World(Simulation[Host]):
         self.hosts[name].slow_apply(apply_s)
         slow = self.hosts[name].slow
         return lambda: slow is not None and slow.applied > 0
+
+    def intercept(self, fault: Intercept) -> EffectCount:
+        interception = Interception(fault)
+        self.interceptions.append(interception)
+        return interception.has_struck
+
+    def end_interceptions(self, but: Sequence[Intercept]) -> None:
+        ended = [each for each in self.interceptions if not any(each.aim is kept for kept in but)]
+        for interception in ended:
+            self.interceptions.remove(interception)
+            if interception.strike is not None:
+                interception.strike.end()
+
+    def record_request_fault(self, name: str, fault: RequestFault, request: str) -> None:
+        self._record_fault(REQUEST_FAULT, name, fault.name, request, fault.description)
 
     def disk(self, name: str) -> DiskFaults:
         """Return the fault primitives of a server's disk. The server can be up or down."""

@@ -11,7 +11,7 @@ from raftsim.scenario.model.scenario_model import Step
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.steps.attempts import result_and_reason
 from raftsim.scenario.steps.basic_actions import Put
-from raftsim.scenario.steps.fault_actions import Hold, LinkStep, PartitionStep, StopStep
+from raftsim.scenario.steps.fault_actions import Hold, InterceptStep, LinkStep, PartitionStep, StopStep
 from raftsim.scenario.steps.inject_and_repair import InjectFault
 from raftsim.scenario.steps.put_and_get import Batch
 from raftsim.scenario.steps.run_context import Ended, RunContext
@@ -118,7 +118,7 @@ class EvidenceRecorder:
         match step.action:
             case InjectFault(kind=kind, server=server):
                 return self._named(FAULT, kind.name, server.text)
-            case Hold() | LinkStep() | PartitionStep() | StopStep():
+            case Hold() | InterceptStep() | LinkStep() | PartitionStep() | StopStep():
                 return self._named(FAULT, step.verb)
             case _:
                 return self._named(STEP, step.verb)

@@ -12,7 +12,7 @@ from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, MergedEvents
 from raftsim.raft.roles import LEADER
 from raftsim.testing.cluster import FaultHistory, RaftsimCluster
-from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, PAUSE, RESUME, ROLE, SERVER_EVENTS
+from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, PAUSE, REQUEST_FAULT, RESUME, ROLE, SERVER_EVENTS
 from raftsim.trace.file import TraceReader
 from raftsim.trace.highlights import highlights
 from raftsim.trace.record import Record
@@ -24,7 +24,8 @@ _EARLIER_FAULTS_SHOWN: Final = 4  # Otherwise, a series of failed requests would
 EVENT_WAIT_S: Final = 3.0  # time to wait for the servers' last events to arrive
 EXIT_WAIT_S: Final = 2.0  # time to wait for an unresponsive server, whose process may be exiting
 _FAULTS: Final = {FAULT, PAUSE, RESUME}
-# Faults are taken from the test's own fault history instead of from these events.
+# Faults are taken from the test's own history instead of from events, except for the moment at which one strikes a
+# request.
 _REPORTED: Final = {ERROR, HALT, OUTCOME, ROLE}
 # Message deliveries are only reported for unanswered requests.
 _REPORTED_IN_VIRTUAL_TIME: Final = {*_REPORTED, *_FAULTS, DELIVER}
@@ -111,7 +112,8 @@ def _describe(records: Iterable[Record], names: Names, kinds: Collection[str]) -
     return [
         _Event(record.time, sentence(record, names), is_fault=record.kind in _FAULTS)
         for record in highlights(records)
-        if record.kind in kinds and (record.kind != ROLE or record.fields["role"] == LEADER)
+        if (record.kind in kinds and (record.kind != ROLE or record.fields["role"] == LEADER))
+        or (record.kind == FAULT and record.fields[:1] == [REQUEST_FAULT])
     ]
 
 

@@ -15,9 +15,9 @@ from typing import Final, NamedTuple
 
 _Words = tuple[str, ...]
 
-# Captions, and the work of operators and clients.
+# Captions, the work of operators and clients, and what happens to their requests.
 _NOT_FAULTS: Final = frozenset(
-    {"add", "ask", "change", "held", "note", "operator", "reads", "restart", "say", "transfer"}
+    {"add", "ask", "change", "held", "note", "operator", "reads", "request", "restart", "say", "transfer"}
 )
 _DISK_REPLACEMENTS: Final = frozenset({"attach disk", "stale data", "wipe"})
 # These act on a server's process or on its next start, so the server's own events show how long they last.

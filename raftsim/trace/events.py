@@ -47,6 +47,9 @@ FAULT: Final = "fault"  # plain data: an injected fault
 
 # Appears in a HALT event's text if a log write failed. Stored traces contain this string, so it must not change.
 LOG_FAILED: Final = "the log takes no more writes"
+# The first field of a FAULT that strikes one request. The others are the server, the fault's name, the request, and
+# what happened to it.
+REQUEST_FAULT: Final = "request"
 
 SERVER_EVENTS: Final = (WRITE, SYNCED, ROLE, CONFIG, COMMIT, MEMORY, APPLY, RESTORE, SEND, READ, REQUEST, OUTCOME)
 RUNTIME_EVENTS: Final = (DELIVER, DROP, DUPLICATE, START, SNAPSHOT, CRASH, PAUSE, RESUME, ERROR, HALT, WIPE, FAULT)

@@ -107,6 +107,7 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "down": "the receiver is down or disconnected",
         "queue": "the link's queue is full",
         "dropped by hand": "dropped manually",
+        "request fault": "a fault was aimed at this request",
     },
     "refusal": {  # keyed by the protocol values in raft/vote_refusals.py; any other reason is printed as is
         "hears a leader": "still has a leader",
@@ -164,6 +165,7 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "reads": "every server receives a read",
         "recover": "{1} is given a new member list: {:members}",
         "reject connections": "{1} {2=0?accepts connections again|rejects connections}",
+        events.REQUEST_FAULT: "{3} to {1} {4} ({2})",
         "restart": "{1} is restarted",
         "say": "“{1}”",
         "failed writes": "{1}'s writes {2=0?succeed again|start to fail}",

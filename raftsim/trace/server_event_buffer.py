@@ -86,7 +86,8 @@ class ServerEventBuffer:
         return self._record(self._now(), self.last, kind, subject, None)
 
     def _record(self, time: float, seq: int, kind: str, subject: object, cause: int | None) -> dict[str, Any]:
-        record = {"time": time, "seq": seq, "node": self._node, "kind": kind, "cause": cause}
+        node = "" if kind == events.FAULT else self._node  # A fault's fields name its server.
+        record = {"time": time, "seq": seq, "node": node, "kind": kind, "cause": cause}
         return {**record, "fields": plain(subject)}
 
     def _add_event(self, kind: str, subject: Any) -> None:

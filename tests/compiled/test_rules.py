@@ -13,6 +13,7 @@ from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.check import Operation
 from raftsim.check.expected_state import ExpectedServer
 from raftsim.compiled.modules import SOURCES, compiled_files
+from raftsim.faults.interception import Intercept
 from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, HardState
 from raftsim.raft.progress import Progress
@@ -32,6 +33,7 @@ IDENTITY = {
     "request is self._relayed": Command,
     "current is not node": ExpectedServer,
     "dst is not src": Host,
+    "each.aim is kept": Intercept,
     "checked is not history": History,
     "other is not summary": ServerSummary,
     "(header := next(objects, None)) is _PAUSE": object,

@@ -50,6 +50,10 @@ CONTEXTS = {
     "deliver": [held("b"), {"deliver": "b"}],
     "drop": [held("c"), {"drop": "c"}],
     "duplicate": [held("d"), {"duplicate": "d"}, {"drop": "d"}],
+    "intercept": [
+        {"intercept": "GET /v1/status/peers", "fault": "lose-request"},
+        {"operator": {"get": "/v1/status/peers"}, "retry": "1m"},
+    ],
     "link": [{"link": {"from": "n1", "to": "n2", "delay": "5ms"}}, {"link": {"from": "n2", "to": "n3", "cut": True}}],
     "partition": [{"partition": ["n2"]}, {"partition": [["n1", "n2"], ["n2", "n3"]]}],
     "heal": [{"isolate": "n2"}, {"link": {"from": "n1", "to": "n3", "delay": "5ms"}}, {"heal": "all"}],

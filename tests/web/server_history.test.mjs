@@ -61,3 +61,17 @@ test("a request takes effect at the right event, also after old events are forgo
   ask(17, QUERY);
   assert.equal(answer(18, 17), 0, "an answer from the past");
 });
+
+test("a client doesn't get a response that was lost", () => {
+  const history = new ServerHistory();
+  const tell = (seq, time, node, kind, fields) => history.note({ seq, time, node, kind, fields, cause: null });
+  const fault = ["request", "a", "lose-response", "GET /v1/var/x", ""];
+  tell(1, 1, "a", "request", [1, QUERY]);
+  tell(2, 1, "a", "outcome", [1, { kind: "refused" }]);
+  tell(3, 2, "", "fault", fault);
+  assert.notEqual(history.calls[0].answer, "");
+  tell(4, 3, "a", "request", [2, QUERY]);
+  tell(5, 3, "a", "outcome", [2, { kind: "refused" }]);
+  tell(6, 3.001, "", "fault", fault);
+  assert.equal(history.calls[1].answer, "");
+});

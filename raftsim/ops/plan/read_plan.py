@@ -37,9 +37,9 @@ def read_plan(file: str, do: str, on_hint: Callable[[str], None] = lambda _: Non
             if step.verb in ATTEMPT_VERBS:
                 hint = "Every step in a plan must succeed, so use steps such as 'remove' and 'check'."
                 raise Failure(f"a plan can't contain {step.verb!r}", hint, code=BAD_INPUT)
-            if step.verb == "exec":
+            if step.verb in ("exec", "intercept"):
                 hint = "To rehearse a script, use 'raftsim run -live'."
-                raise Failure("a plan can't contain 'exec'", hint, code=BAD_INPUT)
+                raise Failure(f"a plan can't contain {step.verb!r}", hint, code=BAD_INPUT)
             if step.verb == "deploy":
                 hint = "To restart a server with a new release, use 'upgrade'."
                 raise Failure("a plan can't contain 'deploy'", hint, code=BAD_INPUT)

@@ -3,16 +3,20 @@
 `FaultSteps` has a method for each step. Those that only take servers and parameters are derived from the catalog.
 """
 
+import re
 from collections.abc import Callable
 from typing import Any, Final, Literal
+from urllib.parse import unquote
 
 from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
+from raftsim.faults.interception import Intercept
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import LinkFault
 from raftsim.faults.kinds.processes import Crash, Outage, Pause, Wipe
 from raftsim.faults.kinds.slow_apply import SlowApply
 from raftsim.faults.parameters import REPAIR_KEY
 from raftsim.faults.partition_shapes import SHAPES
+from raftsim.faults.request_menu import MENU
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.argument_types import MappingStep, Selected, SelectorStep, Servers
 from raftsim.scenario.language.bound_names import Names
@@ -38,6 +42,9 @@ from raftsim.scenario.steps.inject_and_repair import (
 from raftsim.server.faults.message_match import KINDS
 
 MAX_COUNT: Final = 100_000
+MAX_NTH: Final = 1000
+_REQUEST_LINE: Final = re.compile(r"(GET|PUT|POST|DELETE) (/v1/[^\s?]*)")
+_USUAL_REQUEST_FAULT: Final = "lose-response"
 _UNLISTED: Final = ("together", "isolated")
 
 
@@ -98,6 +105,20 @@ def _release(verb: str) -> Callable[[Block, Field, Names], fault_actions.Release
         return fault_actions.Release(verb, names.hold(field), count, newest)
 
     return read
+
+
+def _intercept(block: Block, field: Field, _names: Names) -> fault_actions.InterceptStep:
+    request = _REQUEST_LINE.fullmatch(field.word)
+    if request is None:
+        raise field.problem(
+            f"expected a method and a path without a query, such as 'DELETE /v1/operator/raft/peer', got {field.show()}"
+        )
+    method, path = request.groups()
+    fault = MENU[block.get("fault", lambda value: value.choice(MENU), _USUAL_REQUEST_FAULT)]
+    if fault.writes_only and method == "GET":
+        raise field.problem(f"{fault.name!r} only applies to writes, so it can't strike a GET request")
+    nth = block.get("nth", lambda value: value.integer(1, MAX_NTH), 1)
+    return fault_actions.InterceptStep(Intercept(method, unquote(path), fault, nth))
 
 
 def _link(_block: Block, field: Field, names: Names) -> fault_actions.LinkStep:
@@ -205,6 +226,13 @@ class FaultSteps(StepMethods):
     @step(_release("duplicate"), schemas.NAME)
     def duplicate(self, hold: str, *, count: int | None = None, which: Literal["oldest", "newest"] = "oldest") -> None:
         """Deliver copies of held messages, and keep holding the originals."""
+
+    @step(_intercept, schemas.TEXT)
+    def intercept(self, request: str, *, fault: str = _USUAL_REQUEST_FAULT, nth: int = 1) -> None:
+        """Aim a fault at the next HTTP request with a method and a path, such as `DELETE /v1/operator/raft/peer`.
+
+        `fault` is `lose-response` by default. `nth: 2` lets one such request pass first.
+        """
 
     @step(_link, object_with(_LINK, required=("from", "to")))
     def link(self, spec: dict[str, Any]) -> None:

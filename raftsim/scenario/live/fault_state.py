@@ -13,7 +13,7 @@ from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode, write_atomically
-from raftsim.local_cluster.node_faults import EXIT_TIMEOUT_S, Sections, send_faults, store_faults
+from raftsim.local_cluster.node_faults import EXIT_TIMEOUT_S, Sections, interceptions_in, send_faults, store_faults
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 from raftsim.server.faults.fault_json import parse_model, plain_model
 from raftsim.server.faults.link_model import Link, NetworkModel
@@ -73,6 +73,7 @@ class LiveFaultState:
         self.desired: dict[str, DesiredFaults] = {}
         self.counts_effects = True  # whether to query the servers for their counts
         self.records_leadership = False  # whether the servers that start from now on keep a leadership log
+        self.interceptions = interceptions_in(cluster.directory)
         self._cluster = cluster
         self._reports: dict[str, dict[str, Any]] = {}  # the latest report from each running server
         self._past_counts: Counts = Counter()  # effects counted by processes that have exited
@@ -107,7 +108,8 @@ class LiveFaultState:
         if self.settings is None:
             store_faults(node, sections)
         else:
-            write_fault_file(node, {"settings": self.settings, **sections}, records_leadership=self.records_leadership)
+            document = {"settings": self.settings, "interceptions": str(self.interceptions.directory), **sections}
+            write_fault_file(node, document, records_leadership=self.records_leadership)
 
     # Process lifecycle
 

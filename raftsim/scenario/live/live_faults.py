@@ -4,21 +4,25 @@ import signal
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import fields, replace
+from functools import partial
 from typing import Any, Final
 
 from raftsim.agent.peers_json import PEERS_JSON, format_peers_json
 from raftsim.agent.process import DEAD, RUNNING
 from raftsim.base import system
 from raftsim.faults.fault import EffectCount
+from raftsim.faults.interception import Intercept, Interceptions
 from raftsim.faults.kinds.clocks import Clocks
 from raftsim.faults.kinds.disks import Disks
 from raftsim.faults.kinds.links import LinkChanges, Links
 from raftsim.faults.kinds.slow_apply import StateMachines
+from raftsim.faults.request_menu import Delivery, Part
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_faults import LocalFaults
 from raftsim.network.addresses import endpoint
 from raftsim.network.faults import MAX_APPLY_S
+from raftsim.network.interception_files import Aim
 from raftsim.products.hashicorp.gossip_node import GossipNode
 from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
@@ -29,7 +33,7 @@ from raftsim.scenario.live.live_hold import LiveHold
 from raftsim.scenario.live.live_meter import LiveMeter
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.model.target import Pairs
+from raftsim.scenario.model.target import Pairs, TargetError
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import Link, NetworkModel, zoned
 from raftsim.server.node_settings import NodeSettings
@@ -37,7 +41,7 @@ from raftsim.server.node_settings import NodeSettings
 PERFECT: Final = NetworkModel(delay=Uniform(0.0, 0.0))  # adds no delay or faults to the real link between two processes
 
 
-class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
+class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines, Interceptions):
     """Implements `Faults` and the fault primitives.
 
     On live servers, a scenario's `network` and `disks` sections are also injected as faults. The scenario's
@@ -61,6 +65,7 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
         self.meter = LiveMeter(cluster, self.table, servers.settings.heartbeat_interval_s)
         self._desired = self.fault_state.desired
         self.holds: list[LiveHold] = []
+        self._interceptions: dict[int, Intercept] = {}  # by number
         self.start_failures: dict[str, str] = {}  # why a server's latest restart failed
         self.zone_of = dict(servers.zone_of)
         self._network = scenario.network
@@ -134,6 +139,31 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
 
     def _new_hold_name(self) -> str:
         return f"hold-{len(self.holds) + 1}"
+
+    # Requests
+
+    def intercept(self, fault: Intercept) -> EffectCount:
+        if self.fault_state.settings is None:
+            raise TargetError("the 'intercept' step requires servers that a scenario or a test has started")
+        files, kind = self.fault_state.interceptions, fault.fault
+        aim = Aim(
+            fault.method,
+            fault.path,
+            fault.nth,
+            kind.name,
+            kind.description,
+            held="response" if kind.part is Part.RESPONSE else "request",
+            resets=kind.delivery is Delivery.RESET,
+            delay_s=None if kind.delivery is Delivery.WITHHELD else kind.delay_s,
+        )
+        number = files.arm(aim)
+        self._interceptions[number] = fault
+        return partial(files.has_struck, number)
+
+    def end_interceptions(self, but: Sequence[Intercept]) -> None:
+        armed = self._interceptions.items()
+        self._interceptions = {number: fault for number, fault in armed if any(fault is kept for kept in but)}
+        self.fault_state.interceptions.disarm(but=self._interceptions)
 
     # Disks and clocks
 

@@ -20,13 +20,14 @@ HEADER_BYTES: Final = 64  # approximate overhead per message
 
 Link = tuple[str, str]  # (source ID, destination ID), so a link has one direction
 
-LossReason = Literal["cut", "blocked", "loss", "down", "dropped by hand", "queue"]
+LossReason = Literal["cut", "blocked", "loss", "down", "dropped by hand", "queue", "request fault"]
 CUT: Final = "cut"
 BLOCKED: Final = "blocked"  # in both directions
 LOSS: Final = "loss"
 DOWN: Final = "down"  # the receiver is down, or has restarted since the message was sent
 DROPPED: Final = "dropped by hand"
 QUEUE: Final = "queue"  # the queue of a bandwidth-limited link was full
+STRUCK: Final = "request fault"  # a client's request or its response was lost
 # Effects on messages that aren't lost
 THIN: Final = "thin"  # queued behind earlier messages because of the bandwidth limit
 CLOG: Final = "clog"

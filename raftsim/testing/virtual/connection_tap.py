@@ -68,6 +68,7 @@ class _Stream:
         self._drain()
 
     def reset(self) -> None:
+        self._end.record_loss()
         self._end.transmit(RESET)
         self._queue = deque([(RESET, b"")])
         self._scan = lambda _: ()

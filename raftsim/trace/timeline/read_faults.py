@@ -20,6 +20,7 @@ LINK: Final = "link"
 DISK: Final = "disk"
 CLOCK: Final = "clock"
 SLOW: Final = "slow"
+REQUEST: Final = "request"
 _ALL_SERVERS: Final = "*"
 _LINK_TEXTS: Final = {
     "link": "is degraded",
@@ -73,6 +74,9 @@ class Faults:
 
     def _fault(self, words: Sequence[str], now: float) -> None:
         """Record a `fault` event. Crashes, restarts, and the like are handled through the server's own events."""
+        match words:
+            case events.REQUEST_FAULT, server, name, request, description:
+                self._add_one_off(server, REQUEST, f"{request} {description} ({name})", now)
         started, ended = self._faults.note(now, words)
         self._add_spans(ended, now)
         match started:

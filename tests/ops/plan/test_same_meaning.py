@@ -129,7 +129,13 @@ def plans(tmp_path):
 
 def test_every_word_is_compared():
     typed = {step.split()[0] for do, *_ in (*EXPANDED, *REGULAR) for step in do.split("; ")}
-    assert {*VERBS, *SYNONYMS, *WORDS, *FILE_SHORTHAND} - {*ATTEMPT_VERBS, *UNSUPPORTED, "deploy", "exec"} <= typed
+    rejected = {*ATTEMPT_VERBS, *UNSUPPORTED, "deploy", "exec", "intercept"}
+    assert {*VERBS, *SYNONYMS, *WORDS, *FILE_SHORTHAND} - rejected <= typed
+
+
+def test_plan_cannot_intercept_a_request(plans):
+    with pytest.raises(Failure, match="a plan can't contain 'intercept'"):
+        plans('intercept "DELETE /v1/operator/raft/peer" fault lose-request nth 2; remove b', "remove: b")
 
 
 def test_deploy_is_rejected_as_a_step_but_allowed_as_a_name(plans):

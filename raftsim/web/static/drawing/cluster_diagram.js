@@ -13,6 +13,7 @@ import { SvgContext, styledCopy } from "./diagram_file.js";
 import { CENTER, CROWDED_ABOVE, LABEL, RADIUS, SHAPES, serverPoints, WIDTH } from "./geometry.js";
 import { linkFaults, linkLine, linkSentences } from "./link_faults.js";
 import { draw as drawDots } from "./moving_messages.js";
+import { drawRequestFault } from "./request_faults.js";
 import { serverStatus, statusText } from "./server_status.js";
 import { StatusIcons } from "./status_icons.js";
 import { ZONE_MARGIN, ZoneAreas } from "./zone_areas.js";
@@ -83,6 +84,7 @@ export class ClusterDiagram {
     drawLeases(context, moment, points);
     drawDots(context, moment, points);
     if (lessonKind() !== "plain") drawClients(context, moment, points, visibleArea(moment, points));
+    drawRequestFault(context, moment, points);
   }
 
   /** Return the whole diagram as a single SVG element. @param {Moment} moment */

@@ -8,6 +8,7 @@
 import { hostNames } from "../cluster/cluster_state.js";
 import { HEARTBEAT } from "../trace/messages.js";
 import { colors } from "./canvas.js";
+import { drawOnLane, requestFault } from "./request_faults.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 /**
@@ -68,6 +69,7 @@ export class TimelineMessages {
       picture.drawMarkers();
       picture.drawMessages(showHeartbeats);
       picture.drawEffects();
+      picture.drawRequestFaults();
     }
     const x = left - Math.round((from - this.#from) * scale * pixelRatio) / pixelRatio;
     context.drawImage(this.#picture, x, 0, this.#picture.width / pixelRatio, this.#picture.height / pixelRatio);
@@ -171,6 +173,14 @@ class Picture {
         }
       } else context.fillRect(toX - 1.5, toY - 1.5, 3, 3);
       context.stroke();
+    }
+  }
+
+  drawRequestFaults() {
+    for (const seq of this.run.markers.by["request fault"]) {
+      const fault = requestFault(this.run, seq);
+      const y = this.#lanes.get(fault.server);
+      if (y !== undefined && seq <= this.#last) drawOnLane(this.context, { x: this.#x(seq), y }, fault);
     }
   }
 

@@ -12,7 +12,7 @@ import { LeaderWatch, RESOLUTION_S } from "./leader_watch.js";
 /** The keys are those of `run -json`. `next_leader` is null if the outage hasn't ended. */
 /** @typedef {{start_s: number, length_s: number, old_leader: string, next_leader: string | null}} Outage */
 
-const NOT_FAULTS = new Set("add ask change held note operator reads restart say transfer".split(" "));
+const NOT_FAULTS = new Set("add ask change held note operator reads request restart say transfer".split(" "));
 const REPAIR = /^(heal\b|disk \S+ (repair|mend|slow 1(\.0)?)$|dns \S+ repair$|clock \S+ 1(\.0)? 0(\.0)?$)/;
 const TURNED_OFF = /^(?!disk |dns |clock |hold ).* (0|0\.0|None)$/;
 

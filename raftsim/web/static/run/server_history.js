@@ -14,6 +14,8 @@ const OPERATIONS = { Query: "read", Command: "write" };
 
 /** The event kinds that affect the history. */
 const RELEVANT_KINDS = new Set(["role", "start", "crash", "wipe", "pause", "resume", "request", "outcome"]);
+const LOSSES = new Set(["lose-response", "no-response"]); // the faults after which a client gets no response
+const RESPONSE_S = 0.01; // A fault doesn't identify its response, so it's the one that its server has just sent.
 
 export class ServerHistory {
   /** @type {Map<string, Span[]>} */
@@ -25,11 +27,14 @@ export class ServerHistory {
   effects = new LinearizationPoints();
   /** @type {Map<string, Call>} */
   #open = new Map();
+  /** Each server's latest response. @type {Map<string, {call?: Call, time: number}>} */
+  #responses = new Map();
 
   /** @param {import("../trace/trace_format.js").TraceEvent} event */
   note(event) {
     this.effects.note(event);
     const { seq, node, kind, cause, fields } = event;
+    this.#noteLostResponse(event);
     if (!RELEVANT_KINDS.has(kind)) return;
     const spans = this.spans.get(node) ?? [];
     const last = spans[spans.length - 1];
@@ -52,6 +57,14 @@ export class ServerHistory {
       if (says) this.#assignClient(call);
       this.#openRequest(`${node} ${fields[0]}`, call);
     } else if (kind === "outcome") this.#closeRequest(`${node} ${fields[0]}`, seq, fields[1].kind, fields[1].value);
+  }
+
+  /** @param {import("../trace/trace_format.js").TraceEvent} event */
+  #noteLostResponse({ time, node, kind, fields }) {
+    if (kind === "outcome") this.#responses.set(node, { call: this.#open.get(`${node} ${fields[0]}`), time });
+    if (kind !== "fault" || fields[0] !== "request" || !LOSSES.has(fields[2])) return;
+    const response = this.#responses.get(fields[1]);
+    if (response?.call && time - response.time <= RESPONSE_S) response.call.answer = "";
   }
 
   /** Assign a request to a client that isn't waiting for a response. @param {Call} call */

@@ -34,6 +34,7 @@ export class TimelineMarkers {
     interesting: [],
     caption: [],
     "membership change": [],
+    "request fault": [],
   };
   /** @type {Violation | null} */
   violation = null;
@@ -97,6 +98,7 @@ export class TimelineMarkers {
     this.#lastCutTime = verb === "cut" ? time : -1;
     this.#isAnyCut = verb === "cut" || (this.#isAnyCut && verb !== "heal");
     if (FAULT_KINDS.has(kind)) by.fault.push(seq);
+    if (verb === "request" && fields.length === 5) by["request fault"].push(seq);
     if (kind === "drop") {
       const drops = this.lost.get(fields[1]);
       if (drops) drops.push(seq);

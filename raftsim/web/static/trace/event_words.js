@@ -70,7 +70,8 @@ export const WORDS = {
     "loss": "dropped by the network",
     "down": "the receiver is down or disconnected",
     "queue": "the link's queue is full",
-    "dropped by hand": "dropped manually"
+    "dropped by hand": "dropped manually",
+    "request fault": "a fault was aimed at this request"
   },
   "refusal": {
     "hears a leader": "still has a leader",
@@ -123,6 +124,7 @@ export const WORDS = {
     "reads": "every server receives a read",
     "recover": "{1} is given a new member list: {:members}",
     "reject connections": "{1} {2=0?accepts connections again|rejects connections}",
+    "request": "{3} to {1} {4} ({2})",
     "restart": "{1} is restarted",
     "say": "\u201c{1}\u201d",
     "failed writes": "{1}'s writes {2=0?succeed again|start to fail}",
