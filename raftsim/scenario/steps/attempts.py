@@ -15,8 +15,9 @@ from raftsim.scenario.model.explicit_outcome import ExplicitOutcome
 from raftsim.scenario.model.membership import PeerChange
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import Reply, remove_peer, transfer_leadership
-from raftsim.scenario.model.selectors import ALL, ANY, Selector, named
+from raftsim.scenario.model.selectors import ALL, Selector, named
 from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
+from raftsim.scenario.steps.basic_actions import has_no_server
 from raftsim.scenario.steps.operator_actions import Operator, call_operator, product_refusal
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Query, failure_of
@@ -41,7 +42,7 @@ class AttemptRequest:
     wait: bool = True
 
     async def execute(self, context: RunContext) -> None:
-        if self.wait or self._has_no_server(context):
+        if self.wait or has_no_server(context, self.via):
             await self.send(context)
             return
         name = context.find(self.via)[0]
@@ -49,7 +50,7 @@ class AttemptRequest:
         self._record(context, name, Outcome(UNKNOWN, reason=_NOT_WAITING))
 
     async def send(self, context: RunContext) -> Outcome:
-        if self._has_no_server(context):
+        if has_no_server(context, self.via):
             outcome = Outcome(REFUSED, reason="no servers are running")
             _report(context, self._label()[:_MAX_LABEL], outcome.kind, outcome.reason)
             return finish_attempt(context, self.request, outcome)
@@ -61,10 +62,6 @@ class AttemptRequest:
         context.view()  # Raises InvariantBroken if an invariant was violated.
         outcome = ticket.outcome or Outcome(UNKNOWN, reason=f"no response within {self.within_s:g} s")
         return finish_attempt(context, self.request, self._record(context, name, outcome))
-
-    def _has_no_server(self, context: RunContext) -> bool:
-        """Return whether any server would do, but they're all down."""
-        return self.via is ANY and not any(map(context.target.is_up, context.target.names))
 
     def _record(self, context: RunContext, server: str, outcome: Outcome) -> Outcome:
         """Record and print an outcome, and return it with its value decoded."""
@@ -102,6 +99,9 @@ class AttemptWatch:
     async def execute(self, context: RunContext) -> None:
         attempt = self.attempt
         assert isinstance(attempt.request, Query)
+        if has_no_server(context, attempt.via):
+            await attempt.execute(context)
+            return
         name = context.find(attempt.via)[0]
         status = context.view().statuses[name]
         index = 0 if status is None else status["applied_index"] + status.get("index_offset", 0)

@@ -7,7 +7,7 @@ from raftsim.faults.kinds.processes import Outage
 from raftsim.raft.roles import LEARNER, REMOVE
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.observed_state import ObservedState
-from raftsim.scenario.model.selectors import Selector
+from raftsim.scenario.model.selectors import ANY, Selector
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, WriteVariable
 from raftsim.scenario.steps.graceful_stop import stop_server
@@ -199,11 +199,22 @@ class Caption:
         context.say(f"{self.kind}: {text}", verb=self.kind)
 
 
+def has_no_server(context: RunContext, via: Selector) -> bool:
+    """Return whether any server would do for a request, but they're all down. Such a request is refused."""
+    return via is ANY and not any(map(context.target.is_up, context.target.names))
+
+
 def _sender(context: RunContext, via: Selector) -> Callable[[ClientRequest], Ticket | None]:
-    """Return a function that sends each request to whichever server `via` selects at that time."""
+    """Return a function that sends each request to whichever server `via` selects at that time.
+
+    Raises Ended if `via` doesn't select any now, unless that's because every server is down.
+    """
+    refusing = context.target.names[:1] if has_no_server(context, via) else ()
+    if not refusing:
+        context.find(via)
 
     def send(request: ClientRequest) -> Ticket | None:
-        servers = via.find(context.view())
+        servers = via.find(context.view()) or refusing
         return context.submit(servers[0], request) if servers else None
 
     return send
@@ -242,11 +253,11 @@ class Put:
     only: WriteVariable | None = None
 
     async def execute(self, context: RunContext) -> None:
-        context.find(self.via)
+        send = _sender(context, self.via)
         number = context.batches.put_count + 1
         writes = [self.only] if self.only else numbered_writes(number, self.count, self.keys)
         has_variables = context.target.samples is None
-        batch = context.batches.start(writes, self.clients, _sender(context, self.via), has_variables=has_variables)
+        batch = context.batches.start(writes, self.clients, send, has_variables=has_variables)
         if not self.wait:
             if self.only:
                 batch.pump()  # send the write now, because a caption may follow before any time passes
@@ -290,10 +301,10 @@ class Get:
     value: str | None = None
 
     async def execute(self, context: RunContext) -> None:
-        context.find(self.via)
+        send = _sender(context, self.via)
         if self.path != PATH and context.target.samples is not None:
             raise Ended(INVALID, f"get {self.path}: this state machine doesn't support variables")
-        reads = Reads(self.count, self.every_s, context.target.now(), _sender(context, self.via), self.path)
+        reads = Reads(self.count, self.every_s, context.target.now(), send, self.path)
         context.reads.append(reads)
         label = self.count if self.path == PATH else self.path
         if not self.wait:

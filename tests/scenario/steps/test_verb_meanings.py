@@ -2,10 +2,10 @@
 
 import pytest
 
-from raftsim.scenario import Cluster
+from raftsim.scenario import Cluster, Ended
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.runner import run_simulated
-from raftsim.scenario.steps.run_report import PASS
+from raftsim.scenario.steps.run_report import PASS, VIOLATED
 from raftsim.testing import ClusterStateMachine
 
 ZONES = "[{id: n1, zone: a}, {id: n2, zone: a}, {id: n3, zone: b}, {id: n4, zone: b}, {id: n5, zone: b}]"
@@ -81,3 +81,21 @@ def test_generated_step_without_an_effect_is_skipped(verb):
     assert not cluster.try_step({verb: "n1"})
     cluster.run("1s")
     cluster.finish()  # The skipped steps don't make the run vacuous.
+
+
+@pytest.mark.parametrize("step", ["put: 3", "put: a=b", "get: {count: 2, every: 10ms}"])
+def test_put_and_get_are_refused_if_every_server_is_down(step):
+    output_of(f"{{crash: all}}, {{{step}, acked: 0}}")
+
+
+def test_put_fails_like_any_refused_write_if_every_server_is_down():
+    cluster = Cluster.simulated(seed=1)
+    cluster.crash("all")
+    with pytest.raises(Ended, match=r"3 writes: 3 refused .* every write must succeed") as end:
+        cluster.put(3)
+    assert end.value.verdict == VIOLATED
+
+
+def test_watch_is_refused_if_every_server_is_down():
+    lines = output_of("{crash: all}, {attempt: {read: {path: a, watch: 1s}}}")
+    assert any(line.endswith("refused: no servers are running") for line in lines)
