@@ -10,7 +10,7 @@ from raftsim.faults.kinds.links import LinkChanges
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import HEADER_BYTES, LOSS, SENT, THIN, Link, NetworkModel
 from raftsim.sim.keyed_random import KeyedRandom
-from raftsim.sim.virtual_time import Timeline
+from raftsim.sim.virtual_time import DeferredEntries, Timeline
 
 _LOOPBACK: Final = NetworkModel(Uniform(0.00002, 0.00002))
 # Large segments are cheaper to simulate, but they mustn't occupy a slow link for long.
@@ -31,6 +31,7 @@ class Links:
     def __init__(self, timeline: Timeline, draws: KeyedRandom, model: NetworkModel) -> None:
         self.cuts: set[Link] = set()
         self.clogged_until: dict[Link, float] = {}
+        self.clogged_arrivals = DeferredEntries(timeline)
         self.sent_bytes: Counter[Link] = Counter()
         self.effect_counts: Counter[tuple[Link, str]] = Counter()
         self.loses_segments = True  # False if the owner applies each model's `loss` to whole messages instead

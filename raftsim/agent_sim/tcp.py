@@ -258,7 +258,7 @@ class End:
         peer = self._peer
         if (clog_end := self._links.clogged_until.get(link, 0.0)) > self._timeline.now:
             self._links.effect_counts[link, CLOG] += 1
-            self._timeline.at(clog_end, self._arrive, flight)
+            self._links.clogged_arrivals.at(clog_end, self._arrive, flight)
         elif link in self._links.cuts or not target.has_power:
             self._links.effect_counts[link, CUT] += link in self._links.cuts
             self._on_loss(segment)

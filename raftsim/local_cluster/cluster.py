@@ -245,12 +245,15 @@ class LocalCluster:
             self._stop([node])
         return self._log_node_action(action_log.STOP, node)
 
-    def add(self, name: str = "", prepare: Callable[[], object] = lambda: None) -> NodePlan:
+    def add(
+        self, name: str = "", prepare: Callable[[], object] = lambda: None, raft_protocol: int | None = None
+    ) -> NodePlan:
         """Start a new node, which waits for an operator to add it to the cluster.
 
-        `prepare` is called after the node's files are written but before it starts.
+        `prepare` is called after the node's files are written but before it starts. `raft_protocol` is the cluster's
+        by default.
         """
-        added = self.register(name, prepare)
+        added = self.register(name, prepare, raft_protocol)
         with self.locked():
             if isolated := [self.nodes[name] for name in self.isolated()]:
                 self._disconnect(self.nodes[added.name], isolated)
@@ -258,19 +261,23 @@ class LocalCluster:
         self._log_action(action_log.START, added.name)
         return added
 
-    def register(self, name: str = "", prepare: Callable[[], object] = lambda: None) -> NodePlan:
+    def register(
+        self, name: str = "", prepare: Callable[[], object] = lambda: None, raft_protocol: int | None = None
+    ) -> NodePlan:
         """Choose a new node's ID and ports and write its files, without starting it. Then call `prepare`."""
         self._require_unowned()
         if not any(status.raft for status in self.status()):
             raise ClusterError("can't add a server: no server is responding")
         with self.locked():
             self.plan = load_plan(self.directory).with_added_node(
-                self.directory, name, ids_are_names=self._ids_are_names
+                self.directory, name, raft_protocol, ids_are_names=self._ids_are_names
             )
             added = self.plan.nodes[-1]
             node = self.nodes[added.name] = self._make_node(added, self.directory / added.name)
             try:
                 self._write_config(node)
+                if raft_protocol:
+                    node.configure({"server.raft_protocol": raft_protocol})
                 if not self.plan.spec.program:
                     node.write_id()
                 self.plan.save(self.directory)

@@ -128,7 +128,9 @@ class Plan:
         }
         return with_dotted_keys(config, spec.config)
 
-    def with_added_node(self, directory: Path, name: str = "", *, ids_are_names: bool = False) -> Plan:
+    def with_added_node(
+        self, directory: Path, name: str = "", raft_protocol: int | None = None, *, ids_are_names: bool = False
+    ) -> Plan:
         """Return the plan with a new node, which is numbered unless `name` is given. Raises ClusterError."""
         ordinal = len(self.nodes) + 1
         if ordinal > MAX_SERVERS:
@@ -137,7 +139,8 @@ class Plan:
         name = name or self.spec.name_of(ordinal)
         if any(node.name == name for node in self.nodes):
             raise ClusterError(f"a server named {name} already exists")
-        added = _node(self.spec, directory, name, ports, ids_are_names=ids_are_names)
+        spec = replace(self.spec, raft_protocol=raft_protocol or self.spec.raft_protocol)
+        added = _node(spec, directory, name, ports, ids_are_names=ids_are_names)
         return replace(self, nodes=(*self.nodes, added))
 
     def with_new_rpc_port(self, name: str, port: int = 0) -> Plan:

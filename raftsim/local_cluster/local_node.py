@@ -21,7 +21,7 @@ from raftsim.agent.server_files import FAULTS, NODE_ID
 from raftsim.base import system
 from raftsim.base.log_markers import ERROR_PREFIX, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
 from raftsim.base.mount_points import remove_directory
-from raftsim.local_cluster.cluster_spec import NodePlan
+from raftsim.local_cluster.cluster_spec import NodePlan, with_dotted_keys
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.server.status_types import ServerStatus
@@ -105,9 +105,11 @@ class ClusterNode:
 
     def set_peer_protocol(self, peer_protocol: int) -> None:
         """Make the next process use this peer protocol, to emulate an older version of raftsim."""
-        config = self.read_config()
-        config["raftsim"]["peer_protocol"] = peer_protocol
-        self.write_config(config)
+        self.configure({"raftsim.peer_protocol": peer_protocol})
+
+    def configure(self, values: Mapping[str, Any]) -> None:
+        """Make the next process use these values, as in `{"server.raft_protocol": 3}`."""
+        self.write_config(with_dotted_keys(self.read_config(), values))
 
     def set_bootstrap_settings(self, source: Mapping[str, Any]) -> None:
         """Make the next process find its cluster as the configuration `source` specifies."""

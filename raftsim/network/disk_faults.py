@@ -4,24 +4,27 @@ import errno
 import os
 import time
 from math import inf
+from pathlib import PurePath
 from random import Random
 from threading import Condition
 
 from raftsim.server.faults.delays import Delay
 from raftsim.server.faults.file_faults import FileFaults
 from raftsim.server.storage.files import Directory, File
+from raftsim.server.storage.layout import SNAPSHOTS
 
 
 class DiskFaults(FileFaults):
     """The faults on one disk. They're set from the event loop and take effect in the disk threads.
 
-    `sync` is the minimum duration of a sync, and `slow` says whether that delay counts as a fault. Stall deadlines use
-    the monotonic clock.
+    `sync` is the minimum duration of a sync, and `slow` says whether that delay counts as a fault. `save` is added to
+    the time that it takes to store a snapshot. Stall deadlines use the monotonic clock.
     """
 
     def __init__(self) -> None:
         super().__init__()
         self.sync: Delay | None = None
+        self.save: Delay | None = None
         self.slow = False
         self._rng = Random()
         self._free_bytes = inf  # free space in bytes
@@ -69,6 +72,10 @@ class DiskFaults(FileFaults):
         if self.sync is not None:
             self.effect_count["slow"] += int(self.slow)
             time.sleep(max(0.0, self.sync.draw(self._rng) - seconds))
+
+    def delay_save(self) -> None:
+        if self.save is not None:
+            time.sleep(self.save.draw(self._rng))
 
 
 class _File:
@@ -123,6 +130,8 @@ class _Directory:
 
     def rename(self, old: str, new: str) -> None:
         self._faults.begin("rename", f"{self.path}/{old}")
+        if PurePath(self.path).name == SNAPSHOTS:  # A snapshot gets its name once it's complete.
+            self._faults.delay_save()
         self._directory.rename(old, new)
 
     def remove(self, name: str) -> None:

@@ -104,8 +104,8 @@ class Faults:
 
         def apply() -> None:
             self.links.cuts = cuts
-            self.links.clogs = clogs
             self.links.models = models
+            self.links.set_clogs(clogs)
 
         return apply
 
@@ -139,9 +139,13 @@ class Faults:
         return lambda: self.links.release(name, verb, message_numbers)
 
     def _disk(self, value: Any) -> PendingChange:
-        """Parse `{"sync": delay, "slow": 50, "failing": {"write": "EIO"}, "room": bytes, "stalled_until": time}`."""
-        fields = expect_mapping(value, ("sync", "slow", "failing", "room", "stalled_until"))
+        """Parse `{"sync": delay, "slow": 50, "failing": {"write": "EIO"}, "room": bytes, "stalled_until": time}`.
+
+        `save` is another delay.
+        """
+        fields = expect_mapping(value, ("sync", "save", "slow", "failing", "room", "stalled_until"))
         sync = fault_json.parse_delay(fields["sync"]) if "sync" in fields else None
+        save = fault_json.parse_delay(fields["save"]) if "save" in fields else None
         failing = _object(fields.get("failing", {}))
         if not failing.keys() <= set(MUTATING) or not set(expect_strings(list(failing.values()))) <= _ERRORS.keys():
             raise ValueError(f"'failing' must map operations ({', '.join(MUTATING)}) to errors ({', '.join(_ERRORS)})")
@@ -151,6 +155,7 @@ class Faults:
 
         def apply() -> None:
             self.disk.sync = sync
+            self.disk.save = save
             self.disk.slow = slow > 0
             self.disk.failing = {operation: _ERRORS[name] for operation, name in failing.items()}
             self.disk.fill(free_bytes)

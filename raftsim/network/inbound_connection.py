@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable
 from functools import partial
 
+from raftsim.machine.acl_records import digest
 from raftsim.network import listening
 from raftsim.network.acceptor import ListeningPort
 from raftsim.network.client_link import ClientLink
@@ -19,7 +20,7 @@ from raftsim.network.peer_streams import require_certificate
 from raftsim.network.remote_log import STREAM_START, LogLink, LogRequest, decode_log_request
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire import client_protocol, cluster_key, handshake, refusal
-from raftsim.network.wire.client_protocol import ClientRejection
+from raftsim.network.wire.client_protocol import ClientRejection, OwnerHello
 from raftsim.network.wire.cluster_key import KeyChallenge, KeyMismatch
 from raftsim.network.wire.discovery_messages import (
     Answer,
@@ -114,7 +115,7 @@ class Listener:
         if len(self.clients) >= limit:
             idle = next((other for other in self.clients if other.client and other.client.idle), None)
             if idle is None:
-                raise ProtocolViolation(f"too many clients (the limit is {limit})" if limit else NO_CLIENTS)
+                raise ProtocolViolation(f"too many clients (the limit is {limit})")
             idle.drop()
 
     def greeted_client(self, connection: Inbound) -> None:
@@ -254,9 +255,11 @@ class Inbound(Connection):
     def _greet_client(self, payload: bytes) -> None:
         """Accept a client's hello.
 
-        Raises ProtocolViolation if the client expects a different cluster or there are too many clients.
+        Raises ProtocolViolation if the client isn't allowed, expects a different cluster, or is one too many.
         """
         try:
+            if self.limits.only_owner and not self._is_owner(payload):
+                raise ProtocolViolation(NO_CLIENTS)
             self._listener.evict_idle_client(self.limits.max_clients)
         except ProtocolViolation as error:
             self.transport.write(client_protocol.encode_hello(ClientRejection(str(error))))
@@ -269,6 +272,10 @@ class Inbound(Connection):
         self._listener.greeted_client(self)
         self.frames.max_frame_bytes = self.limits.max_frame_bytes
         self._cancel_deadline()
+
+    def _is_owner(self, payload: bytes) -> bool:
+        hello = client_protocol.decode_hello(payload)
+        return isinstance(hello, OwnerHello) and digest(hello.token) == self.limits.owner
 
     def _greet_peer(self, payload: bytes) -> None:
         """Respond to a peer's Hello. If both servers have a key, the peer's proof comes next."""

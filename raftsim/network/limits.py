@@ -1,6 +1,6 @@
 """Limits and timeouts for peer, client, and HTTP API connections."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from raftsim.network.wire.frames import MAX_FRAME_BYTES
 
@@ -20,8 +20,11 @@ class RpcLimits:
     max_inbound: int = 256  # connections from other servers
     max_inbound_per_address: int = 0  # connections per address, including clients (0 means unlimited)
     # Maximum number of client connections. At the limit, a new client replaces the one that has been idle the longest,
-    # or is rejected if none is idle. If this is 0, all clients are rejected with NO_CLIENTS.
+    # or is rejected if none is idle.
     max_clients: int = 1024
+    # With `only_owner`, a client is rejected with NO_CLIENTS unless it has the token whose digest is `owner`, if any.
+    only_owner: bool = False
+    owner: str = field(default="", repr=False)
     max_client_requests: int = 1024  # pending requests per client before the server stops reading from it
     # Whether a query with too many values is replaced by the empty query. Only set this for the built-in state machine,
     # which rejects both as invalid.

@@ -57,7 +57,6 @@ class LinkFaults:
 
     - `blocked` holds the IDs of peers whose traffic is blocked in both directions.
     - `cuts` holds the links that are cut in one direction.
-    - `clogs` maps each link to the time when it resumes delivery.
     - `models` maps each peer to the model for the link to that peer.
     - `holds` maps names to holds.
     - `effect_count` counts the faults that took effect on each link.
@@ -67,18 +66,26 @@ class LinkFaults:
     def __init__(self) -> None:
         self.blocked: frozenset[str] = frozenset()
         self.cuts: frozenset[Link] = frozenset()
-        self.clogs: Mapping[Link, float] = {}
         self.models: Mapping[str, NetworkModel] = {}
         self.holds: dict[str, Hold] = {}
         self.dropped = 0
         self.effect_count: Counter[tuple[Link, str]] = Counter()
         self.observer: Observer | None = None
         self._link_model = LinkModel(Random())
+        self._clogs: Mapping[Link, float] = {}
+        self._clogged: dict[Link, list[tuple[PeerMessage, Action]]] = {}  # the messages that each clog is holding back
         self._cut_rosters: dict[tuple[Link, str], tuple[MemberInfo, Action]] = {}  # by link and peer
 
     def block(self, peer_ids: Iterable[str]) -> None:
         """Block exactly these peers. An empty list unblocks all peers."""
         self.blocked = frozenset(peer_ids)
+
+    def set_clogs(self, clogs: Mapping[Link, float]) -> None:
+        """Clog exactly these links, each until the given time. A clog that ends early delivers its messages."""
+        earlier, self._clogs = self._clogs, clogs
+        for link, until in earlier.items():
+            if clogs.get(link, -inf) < until:
+                self._retry_clogged(link)
 
     def send(self, message: PeerMessage, transmit: Callable[[PeerMessage], bool]) -> bool:
         """Call `transmit` for each copy of `message` when it's due. Return False only if it definitely wasn't sent."""
@@ -110,10 +117,12 @@ class LinkFaults:
         if any(hold.takes(message, deliver) for hold in self.holds.values()):
             return
         link = (message.src, message.dst)
-        until = self.clogs.get(link, -inf)
+        until = self._clogs.get(link, -inf)
         if until > time.monotonic():
             self.effect_count[link, link_model.CLOG] += 1
-            self._later(until, lambda message: self.arrive(message, deliver), message)
+            if link not in self._clogged:
+                asyncio.get_running_loop().call_later(until - time.monotonic(), self._retry_clogged, link)
+            self._clogged.setdefault(link, []).append((message, deliver))
         elif self._passes(message, message.src, deliver):
             deliver(message)
 
@@ -130,6 +139,12 @@ class LinkFaults:
                 self._lose(message, link_model.DROPPED)
             else:
                 _run_action(deliver, message)
+
+    def _retry_clogged(self, link: Link) -> None:
+        """Let a link's clogged messages arrive again. They keep waiting if the clog hasn't ended."""
+        for message, deliver in self._clogged.pop(link, ()):
+            with suppress(ProtocolViolation):  # See `_run_action`.
+                self.arrive(message, deliver)
 
     def _passes(self, message: PeerMessage, peer: str, action: Action) -> bool:
         """Return whether the message's link works. If it does, first call `action` with a roster that a cut dropped."""

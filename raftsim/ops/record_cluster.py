@@ -13,9 +13,8 @@ from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster_spec import Plan
 from raftsim.local_cluster.history import HistoryEvent, Membership
 from raftsim.raft.roles import LEADER
-from raftsim.scenario.interactive.recorded_steps import MAX_PAUSE_S, ONE_LEADER, RecordedSteps, transfer_steps
+from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
 from raftsim.scenario.interactive.user_steps import FINAL_WAIT
-from raftsim.scenario.language.durations import parse_seconds
 from raftsim.scenario.language.write_faults import repair_step
 from raftsim.scenario.language.yaml_output import Step
 
@@ -54,7 +53,6 @@ class ScenarioFromLog(RecordedSteps):
         self._isolated_until_restart: set[str] = set()  # as `cluster node isolate` did before 0.7.0
         self._may_not_vote: set[str] = set()  # the servers that lost their disk or their address
         self._link_steps: list[Step] = []  # the link faults in effect, except for isolations
-        self._clogs: list[tuple[float, Step]] = []  # when each clog since the last heal started, and its step's value
         self._repairs: list[Step] = []  # the steps that clear the other faults in effect
         self._may_have_exited: set[str] = set()  # the servers that had a disk fault since they started
         self._settling_s = _SETTLING_TIMEOUTS * plan.spec.election_timeout_max_s
@@ -124,7 +122,6 @@ class ScenarioFromLog(RecordedSteps):
                 yield from self._heal()
                 yield from self._link_steps
         elif event.what in (action_log.HEAL, action_log.CLEAR):
-            self._end_clogs(event.time)
             if event.what == action_log.HEAL or self._isolated or self._link_steps:
                 yield from self._heal()
             self._link_steps.clear()
@@ -137,7 +134,7 @@ class ScenarioFromLog(RecordedSteps):
                 self._isolated_until_restart.add(name)
             yield {Isolate.name: name}
         elif event.step:
-            yield from self._fault(event.step, name, event.time)
+            yield from self._fault(event.step, name)
         elif event.what in _VERBS:
             yield {_VERBS[event.what]: name}
 
@@ -155,7 +152,7 @@ class ScenarioFromLog(RecordedSteps):
         if event.what in (Wipe.name, action_log.READDRESS):
             self._may_not_vote.add(event.node)
 
-    def _fault(self, logged: Mapping[str, Any], server: str, time: float) -> Iterator[Step]:
+    def _fault(self, logged: Mapping[str, Any], server: str) -> Iterator[Step]:
         """Yield a logged step, without the servers that never joined, and remember how to clear its fault."""
         self.requires_effects = False  # The writes that the fault affected aren't recorded.
         ((verb, value),) = logged.items()
@@ -163,8 +160,6 @@ class ScenarioFromLog(RecordedSteps):
             step = {verb: _among(value, self._known)}
             if _has_links(step):
                 self._link_steps.append(step)
-                if "clog" in value:
-                    self._clogs.append((time, step[verb]))
                 yield step
         elif server in self._known:
             repair = repair_step(Repair(DiskFault if verb == DiskFault.name else STEP_FAULTS[verb].family, server))
@@ -174,14 +169,6 @@ class ScenarioFromLog(RecordedSteps):
             if verb == DiskFault.name and any(DISK_FAULTS[key].errors for key in value if key in DISK_FAULTS):
                 self._may_have_exited.add(server)
             yield dict(logged)
-
-    def _end_clogs(self, time: float) -> None:
-        """Turn the clogs that would outlast a heal into cuts, because a scenario's `heal` doesn't end a clog."""
-        for since, link in self._clogs:
-            if (parse_seconds(link["clog"]) or 0) > min(time - since, MAX_PAUSE_S):
-                del link["clog"]
-                link["cut"] = True
-        self._clogs.clear()
 
     def _heal(self) -> Iterator[Step]:
         self._isolated.clear()

@@ -20,6 +20,7 @@ from raftsim.pytest_plugin import shell_variables
 from raftsim.pytest_plugin.default_port import DefaultPortGuard, guard_default_port
 from raftsim.pytest_plugin.redirect_notice import REDIRECT_NOTICE
 from raftsim.scenario.cluster_options import OPTIONS, head_of
+from raftsim.scenario.language.read_scenario import MACHINE_KEYS
 from raftsim.scenario.model.target import TargetError
 from raftsim.testing.cluster import RaftsimCluster
 from raftsim.testing.cluster_reuse import Pool, live_scenario
@@ -104,6 +105,7 @@ def _marker_options(mark: pytest.Mark | None, directory: Path) -> dict[str, Any]
         raise pytest.UsageError(
             f"the raftsim marker only accepts these keyword arguments: {', '.join(sorted(_OPTIONS))}"
         )
-    if machine := name_of(options.get("machine", "")):
-        options["machine"] = absolute(resolve_from(directory, machine))  # The servers import it by name.
+    for key in MACHINE_KEYS:
+        if machine := name_of(options.get(key, "")):
+            options[key] = absolute(resolve_from(directory, machine))  # The servers import it by name.
     return options

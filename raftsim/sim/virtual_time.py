@@ -7,6 +7,7 @@ this module is random.
 """
 
 from bisect import bisect_left
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
@@ -48,6 +49,19 @@ class Timeline:
         position = -1 - list(self.entries()).index(entry)
         del self._times[position], self._actions[position], self._args[position]
 
+    def hasten(self, is_chosen: Callable[[Entry], bool]) -> None:
+        """Move the chosen entries to the current time, keeping their order."""
+        entries = list(self.entries())
+        self._times.clear()
+        self._actions.clear()
+        self._args.clear()
+        for entry in reversed([entry for entry in entries if not is_chosen(entry)]):
+            self._times.append(-entry[0])
+            self._actions.append(entry[1])
+            self._args.append(entry[2])
+        for _, action, arg in filter(is_chosen, entries):
+            self.at(self.now, action, arg)
+
     def take_turns(self) -> None:
         """Run all pending turns, including any that those turns request."""
         for turn in self.due:  # The list can grow during iteration.
@@ -77,3 +91,23 @@ class Timeline:
         if not alarms:
             self.now = end
         return False
+
+
+class DeferredEntries:
+    """Entries in a timeline that can be released before their time."""
+
+    def __init__(self, timeline: Timeline) -> None:
+        self._timeline = timeline
+        self._waiting: deque[tuple[float, Any]] = deque()  # each entry's time and argument
+
+    def at(self, time: float, action: Callable[[Any], None], arg: Any) -> None:
+        while self._waiting and self._waiting[0][0] < self._timeline.now:
+            self._waiting.popleft()
+        self._waiting.append((time, arg))
+        self._timeline.at(time, action, arg)
+
+    def release(self) -> None:
+        if self._waiting:
+            waiting = {(time, id(arg)) for time, arg in self._waiting}
+            self._timeline.hasten(lambda entry: (entry[0], id(entry[2])) in waiting)
+            self._waiting.clear()

@@ -169,7 +169,7 @@ class TestedCluster(Cluster):
                         unclogged_at = max(unclogged_at, self.now + row.fault.for_s)
         finally:
             self._in_storm = False
-        if unclogged_at > self.now:  # No repair ends a clog.
+        if unclogged_at > self.now:  # The held messages should arrive late, but the next rule may heal the links.
             self.run(f"{ceil(1000 * (unclogged_at - self.now))}ms")
 
     async def _try_step(self, step: Step) -> bool:

@@ -149,7 +149,7 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "ask": "Question: {1}",
         "change": "{1} is asked to change the membership: {:members}",
         "clock": ("{1}'s clock {3=0?runs at {2=1?normal|{2}x} speed|jumps {3} s ahead{2=1?| and runs at {2}x speed}}"),
-        "clog": "the link from {1} to {2} stalls for {3} s",
+        "clog": "the link from {1} to {2} {3=0?delivers messages again|stalls for {3} s}",
         "crash": "{1} is killed",
         "crash in call": "{1} is killed during a call, after {2} of its {3} outputs",
         "cut": "the link from {1} to {2} is cut",

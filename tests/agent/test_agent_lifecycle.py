@@ -77,13 +77,14 @@ async def test_incarnation_is_in_range_and_never_0(start, config, monkeypatch, d
     assert stored_identity(config.server_dir, OS_FILES).incarnation == incarnation
 
 
-@pytest.mark.parametrize(("acl_enabled", "max_clients"), [(True, 0), (False, 1024)])
-async def test_acls_close_the_rpc_port_to_clients(start, monkeypatch, acl_enabled, max_clients):
+@pytest.mark.parametrize(("acl_enabled", "faults"), [(True, False), (True, True), (False, False)])
+async def test_acls_close_the_rpc_port_to_clients(start, monkeypatch, acl_enabled, faults):
     server = Mock(wraps=LiveServer)
     monkeypatch.setattr(agent_module, "LiveServer", server)
-    agent = await start(bootstrap_expect=1, acl_enabled=acl_enabled)
+    agent = await start(bootstrap_expect=1, acl_enabled=acl_enabled, faults=faults, owner="0" * 64)
     assert (agent.acl is not None) == acl_enabled
-    assert server.call_args.kwargs["limits"].max_clients == max_clients
+    limits = server.call_args.kwargs["limits"]
+    assert (limits.only_owner, bool(limits.owner)) == (acl_enabled, faults)
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""The scenarios that raftsim saved before 0.7.0 keep the meanings that `partition` and `restart` had then."""
+"""The scenarios that raftsim saved before 0.7.0 keep the meanings that their steps had then."""
 
 from dataclasses import replace
 
@@ -41,6 +41,13 @@ def test_saved_partition_keeps_its_groups(header, value, old, new):
     assert f"partition {old}" in output_of(saved_earlier)
     assert f"partition {old}" in output_of(write(read(saved_earlier), [header]))  # as when it's shrunk again
     assert f"partition {new}" in output_of(write(read(text), [header]))
+
+
+@pytest.mark.parametrize("repair", ["heal: all", "calm: true"])
+def test_saved_repair_does_not_end_a_clog(repair):
+    text = scenario(f"link: {{from: all, to: all, clog: 1m}}}}, {{run: 3s}}, {{{repair}}}, {{run: 1s")
+    elections = [sum(" LEADER " in line for line in output_of(each)) for each in (f"# {HEADERS[0]}\n{text}", text)]
+    assert elections == [1, 2]
 
 
 def test_saved_program_keeps_its_groups_under_any_header(tmp_path):

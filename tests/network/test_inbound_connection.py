@@ -10,6 +10,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from raftsim.machine.acl_records import digest
 from raftsim.network.connection_warnings import MAX_LINES
 from raftsim.network.inbound_connection import Inbound, Listener
 from raftsim.network.limits import NO_CLIENTS, RpcLimits
@@ -336,8 +337,22 @@ async def test_least_recently_active_client_is_evicted() -> None:
     assert (first.closed, second.closed, third.closed) == (False, True, False)
 
 
-async def test_client_limit_of_zero_rejects_all_clients() -> None:
-    client = connect(Listener(rpc_port(max_clients=0)), CLIENT_HELLO)
+def owner_hello(token):
+    return client_protocol.encode_hello(client_protocol.OwnerHello("", token))
+
+
+async def test_owner_is_admitted_and_no_other_client_evicts_it():
+    listener = Listener(rpc_port(only_owner=True, owner=digest("right"), max_clients=1))
+    owner, other = connect(listener, owner_hello("right")), connect(listener, CLIENT_HELLO)
+    assert (owner.closed, other.closed) == (False, True)
+
+
+@pytest.mark.parametrize("owner", ["", digest("right")])
+@pytest.mark.parametrize(
+    "first_frame", [CLIENT_HELLO, owner_hello(""), owner_hello("wrong"), owner_hello(digest("right"))]
+)
+async def test_acls_reject_clients_without_the_owner_token(owner, first_frame):
+    client = connect(Listener(rpc_port(only_owner=True, owner=owner)), first_frame)
     assert client.written == client_protocol.encode_hello(client_protocol.ClientRejection(NO_CLIENTS))
     assert client.closed
 

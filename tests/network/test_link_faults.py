@@ -62,6 +62,17 @@ async def test_clogged_link_delivers_at_its_deadline(monkeypatch: pytest.MonkeyP
     assert faults.report()["links"] == [["n1", "n2", "clog", 1]]
 
 
+@pytest.mark.parametrize(("clogs", "time_s"), [([], 1000), ([["n1", "n2", 1500]], 1500), ([["n1", "n2", 2800]], 2800)])
+async def test_changed_clog_delivers_once_at_its_new_end(monkeypatch, clogs, time_s):
+    now = use_virtual_time(monkeypatch, link_faults)
+    faults, delivered = Faults(), []
+    faults.change({"links": {"clogs": [["n1", "n2", 2500]]}})
+    faults.links.arrive(VOTE, lambda _: delivered.append(now()))
+    faults.change({"links": {"clogs": clogs}})
+    await asyncio.sleep(2000)
+    assert delivered == [time_s]
+
+
 @pytest.mark.parametrize("side", ["send", "arrive"])
 @pytest.mark.parametrize("restarts", [False, True])
 async def test_last_roster_that_a_cut_dropped_follows_the_heal(side, restarts) -> None:

@@ -69,8 +69,8 @@ def test_steps_on_a_live_cluster() -> None:
         c.restart("old")
         c.until({"converged": True})
         c.expect({"acked": "present"})
-        with pytest.raises(TargetError, match="live servers don't support join: raft_protocol"):
-            c.join({"count": 1, "raft_protocol": 2})
+        with pytest.raises(TargetError, match="live servers don't support disk: lie"):
+            c.disk("old", lie=True)
 
 
 def test_failures_raise_exceptions() -> None:

@@ -69,7 +69,7 @@ from tests.scenario.steps.test_fault_actions import HEAD, simulate
         ("  - crash: follower:3\n", INVALID, 5, "'follower:3' doesn't match any server. State: n1"),
         ("  - crash: n1\n  - resume: n1\n", INVALID, 6, "'n1' doesn't match any server that is up"),
         (
-            "  - crash: all\n  - put: 1\n",
+            "  - crash: all\n  - isolate: any\n",
             INVALID,
             6,
             (
@@ -211,7 +211,7 @@ def test_output_shows_the_selected_servers() -> None:
 
 def test_simulator_only_settings_are_detected() -> None:
     text = "name: x\nsettings: {stickiness: false}\nnetwork: {loss: 1%}\ndisks: {save: [1s, 2s]}\nsteps: [{run: 1s}]\n"
-    assert only_simulated(parse(text, "x")) == ["disks.save", "settings.stickiness"]
+    assert only_simulated(parse(text, "x")) == ["settings.stickiness"]
 
 
 REPRODUCER = "name: x\nviolates: something\nsteps:\n  - until: {leader: one}\n    as: first\n"

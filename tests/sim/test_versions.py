@@ -5,7 +5,6 @@ import pytest
 from raftsim.replicated import Call
 from raftsim.scenario import BadScenario, Cluster, Ended, InvariantBroken
 from raftsim.scenario.language.load import load, parse
-from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.record_replay import replay, run_traced
 from raftsim.trace.file import BadTrace
 from tests.embed.journal import Journal
@@ -116,7 +115,6 @@ def test_misuse(tmp_path):
     with pytest.raises(BadScenario, match=r":3:.* no class or factory named Missing"):
         load(str(file))
     scenario = parse(text % "Quotas", str(file))
-    assert only_simulated(scenario) == ["previous_machine"]
     run_traced(scenario, 0, lambda _: None, str(tmp_path / "trace"))
     with pytest.raises(BadTrace, match="has previous_machine"):  # It would import a file that the user didn't allow.
         replay(str(tmp_path / "trace"), machine=f"{quotas.__file__}:Extended")

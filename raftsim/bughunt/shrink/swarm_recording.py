@@ -6,7 +6,7 @@ from raftsim.agent.import_state_machine import NamedMachine
 from raftsim.bughunt.plans.run_plan import RunPlan
 from raftsim.bughunt.swarm.swarm_run import Execution
 from raftsim.faults.fault import AnyFault
-from raftsim.faults.kinds.links import LinkChange
+from raftsim.faults.kinds.links import ClogLinks, Cut, LinkChange
 from raftsim.faults.table import Repair
 from raftsim.scenario.language.write_faults import fault_steps, repair_step
 from raftsim.scenario.language.write_setup import scenario_head
@@ -39,6 +39,7 @@ class _Recorder:
         self.world: World  # assigned later, because a world needs its observers first
         self.steps: list[Step] = []
         self._time_s = 0.0  # when the last step ends
+        self._has_clogs = False
         self._relayed: dict[str, Any] = {}  # server -> the request that another server just forwarded to it
 
     def observe(self, event: Event) -> None:
@@ -52,7 +53,10 @@ class _Recorder:
 
     def observe_fault(self, change: AnyFault | Repair) -> None:
         if not isinstance(change, Repair):
+            self._has_clogs |= isinstance(change, ClogLinks)
             self._add(*fault_steps(change, self.world.names))
+        elif change.family is Cut and self._has_clogs:  # A swarm's clogs always last for their whole time.
+            self._add({**repair_step(change), "keep_clogs": True})
         elif change.family is not LinkChange:  # `fault_steps` can't express those, so there's nothing to repair.
             self._add(repair_step(change))
 

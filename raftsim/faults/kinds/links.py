@@ -32,6 +32,9 @@ class Links(CuttableLinks, Protocol):
     def clog_links(self, links: Collection[Link], for_s: float, *, may_shorten: bool) -> None:
         """Hold back all messages on these links for `for_s` seconds, then deliver them."""
 
+    def end_clogs(self) -> None:
+        """End every clog now, and deliver the messages that it held back."""
+
 
 @dataclass(frozen=True)
 class LinkFault[W: CuttableLinks](Fault[W]):
@@ -141,8 +144,9 @@ class ClogLinks(LinkFault[Links]):
         world.clog_links(self.targets, self.for_s, may_shorten=self.may_shorten)
 
     @classmethod
-    def clear(cls, _world: Links, _location: str, _remaining: Sequence[AnyFault], /) -> None:
-        """Do nothing, because a clog only ends when its time is up."""
+    def clear(cls, world: Links, _location: str, remaining: Sequence[AnyFault], /) -> None:
+        assert not remaining, "clogs are always cleared together"
+        world.end_clogs()
 
 
 @dataclass(frozen=True)

@@ -5,7 +5,7 @@ responses can arrive in any order. Tags and field order are part of the protocol
 CLIENT_VERSION.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 import msgpack
@@ -38,6 +38,13 @@ class ClientHello:
     """The client's first frame. `cluster_id` is the cluster that it expects, or "" to accept any cluster."""
 
     cluster_id: str
+
+
+@dataclass(frozen=True, slots=True)
+class OwnerHello(ClientHello):
+    """The first frame of a live scenario's own connection to a server with ACLs. `token` is the owner token."""
+
+    token: str = field(repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +81,7 @@ _HELLOS: Final = Family[ClientHello | Welcome | ClientRejection](
     Form(1, ClientHello, TEXT),
     Form(2, Welcome, TEXT, ID, TEXT, TEXT),
     Form(3, ClientRejection, TEXT),
+    Form(4, OwnerHello, TEXT, TEXT),
 )
 
 

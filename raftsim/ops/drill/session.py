@@ -81,6 +81,8 @@ def cut_before_repair(scenario: Scenario, warmup_s: float) -> Scenario:
         raise NoDrill(f"{scenario.file} is a Python scenario, so its faults aren't known until it runs")
     if runs_commands(scenario):
         raise NoDrill(f"{scenario.file} has an 'exec' step, but drills don't run commands")
+    if scenario.cluster.acl:
+        raise NoDrill(f"{scenario.file} enables ACLs, but a drill has no token to give you")
     verbs = [step.verb for step in scenario.steps]
     end = next((index for index, verb in enumerate(verbs) if verb in REPAIR_STEPS), len(verbs))
     faults = [index for index, verb in enumerate(verbs[:end]) if verb in FAULT_STEPS]

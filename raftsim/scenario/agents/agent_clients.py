@@ -4,6 +4,7 @@ import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Coroutine
 from contextvars import Context
+from dataclasses import replace
 from functools import partial
 from io import BytesIO
 from typing import Final
@@ -25,6 +26,7 @@ from raftsim.trace.events import CRASH, Event
 _Job = Callable[[ClientContext], Coroutine[None, None, None]]
 _Done = Callable[[Outcome], None]
 
+OWNER_TOKEN: Final = "scenario-owner"  # As in a local cluster, a step needs none of the scenario's tokens.
 # A request waits this long, so that the client has noticed a crash or a restart at the same instant.
 _SEND_DELAY_S: Final = 0.0002
 _HOST: Final = "scenario client"  # not a valid server name
@@ -77,6 +79,8 @@ class AgentClients:
         async def send(context: ClientContext) -> None:
             ticket.reply = await _send_http(context, self._world.url(name), call)
 
+        if self._acl and call.as_owner:
+            call = replace(call, token=OWNER_TOKEN)
         ticket = AgentCall()
         self._set_reset_index(name, call.reset_index)
         self._start(send)
@@ -105,7 +109,7 @@ class AgentClients:
                 tasks.create_task(job(context))
 
     def _submit_embedded(self, name: str, request: Command | Query, done: _Done) -> None:
-        """Submit a request as a program that embeds the agent would. With ACLs, agents reject the client protocol."""
+        """Submit a request as a program that embeds the agent would. With ACLs, agents reject ordinary clients."""
         host = self._world.servers[name]
         if host.process is None or host.agent is None:
             done(Outcome(REFUSED, reason=UNREACHABLE))

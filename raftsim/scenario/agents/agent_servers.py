@@ -19,7 +19,7 @@ from raftsim.faults.fault import EffectCount
 from raftsim.machine.acl_records import digest
 from raftsim.network.addresses import endpoint
 from raftsim.raft.config import Server
-from raftsim.scenario.agents.agent_clients import AgentClients
+from raftsim.scenario.agents.agent_clients import OWNER_TOKEN, AgentClients
 from raftsim.scenario.agents.message_faults import MessageFaults
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
@@ -36,7 +36,6 @@ _BOOTSTRAP_S: Final = 1.0
 _FAST_LINK: Final = NetworkModel(Uniform(0.00005, 0.00005))  # for clients, and for the bootstrap
 _MOVED_IPS: Final = IPv4Network("10.1.0.0/16")
 _EXIT_S: Final = 10.0  # how long to wait for a stopped agent to exit before its host loses power
-_OWNER_TOKEN: Final = "scenario-owner"  # As in a local cluster, a fault needs none of the scenario's tokens.
 _JOIN_ONLY: Final = {"raftsim.join": True, "raftsim.servers": None, "server.bootstrap_expect": None}
 
 
@@ -66,7 +65,7 @@ class AgentServers:
                 "server.server_join.retry_join": None,  # Otherwise, removed servers would rejoin.
                 "raftsim.peer_protocol": cluster.peer_protocol,
                 "acl.enabled": cluster.acl,
-                "raftsim.owner": digest(_OWNER_TOKEN) if cluster.acl else None,
+                "raftsim.owner": digest(OWNER_TOKEN) if cluster.acl else None,
             },
             network=_FAST_LINK,
             disk=scenario.disks.model,
@@ -127,7 +126,7 @@ class AgentServers:
         world.servers[name].start()
         if knows_peers and peers:
             query = "&".join(f"address={peer}" for peer in peers)
-            self.clients.call(name, Call("PUT", f"/v1/agent/join?{query}", token=_OWNER_TOKEN))
+            self.clients.call(name, Call("PUT", f"/v1/agent/join?{query}", as_owner=True))
 
     def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
         world = self.world

@@ -11,7 +11,7 @@ from urllib.parse import unquote
 from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
 from raftsim.faults.interception import Intercept
 from raftsim.faults.kinds.disks import DiskFault
-from raftsim.faults.kinds.links import LinkFault
+from raftsim.faults.kinds.links import ClogLinks, LinkFault
 from raftsim.faults.kinds.processes import Crash, Outage, Pause, Wipe
 from raftsim.faults.kinds.slow_apply import SlowApply
 from raftsim.faults.parameters import REPAIR_KEY
@@ -170,22 +170,27 @@ def _crash(block: Block, field: Field, names: Names) -> InjectFault:
     return InjectCrash(Crash, names.selector(field), names.bind(block))
 
 
-def _heal(_block: Block, field: Field, _names: Names) -> Heal:
+def _heal(block: Block, field: Field, _names: Names) -> Heal:
     field.choice(("all",))
-    return Heal()
+    return Heal(_kept_clogs(block))
 
 
-def _clear_faults(_block: Block, field: Field, names: Names) -> ClearFaults | RepairFault:
+def _kept_clogs(block: Block) -> tuple[type[ClogLinks], ...]:
+    return (ClogLinks,) if block.get("keep_clogs", Field.boolean, default=False) else ()
+
+
+def _clear_faults(block: Block, field: Field, names: Names) -> ClearFaults | RepairFault:
+    kept = _kept_clogs(block)
     if not field.is_mapping:
         _true(field)
-        return ClearFaults()
+        return ClearFaults(kept)
     spec = field.block("'clear_faults'", _CLEAR_FAULTS)
     if len(spec.entries) != 1:
         raise field.problem(f"expected true or exactly one fault{did_you_mean('', _CLEARABLE)}, got {field.show()}")
     (name,) = spec.entries
     if name == "except":
         spec.entries[name][1].choice((SlowApply.name,))
-        return ClearFaults(kept=(SlowApply,))
+        return ClearFaults((*kept, SlowApply))
     servers = spec.require(name, names.selector, ALL)
     return RepairFault(STEP_FAULTS[name], servers, "clear_faults", name, field.render(), needs_fault=True)
 
@@ -251,11 +256,11 @@ class FaultSteps(StepMethods):
         """Resume paused servers."""
 
     @step(_heal, enum_of(("all",)))
-    def heal(self, links: str = "all") -> None:
-        """Heal all cuts and partitions, and reset every link to its initial properties."""
+    def heal(self, links: str = "all", *, keep_clogs: bool = False) -> None:
+        """Heal all cuts, partitions, and clogs, and reset every link to its initial properties."""
 
     @step(_clear_faults, one_of(schemas.TRUE, {**object_with(_CLEAR_FAULTS), "minProperties": 1, "maxProperties": 1}))
-    def clear_faults(self, faults: bool | dict[str, Any] = True) -> None:
+    def clear_faults(self, faults: bool | dict[str, Any] = True, *, keep_clogs: bool = False) -> None:
         """Stop background faults, clear all faults, and bring back stopped and paused servers.
 
         `{slow: n2}` clears only that fault on those servers, and `{except: slow}` clears everything but `slow`.

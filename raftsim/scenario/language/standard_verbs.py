@@ -101,6 +101,8 @@ def _keep_old_meaning(step: Field, root: Field, text: str) -> None:
             step.node.value += _node_at({"unlisted": "isolated"}, key.start_mark).value
             if value.id == "sequence":
                 value.value = [_in_list(item) if item.id == "scalar" else item for item in value.value]
+        elif key.value in ("heal", "clear_faults") and "clog" in text and _child(step, "keep_clogs") is None:
+            step.node.value += _node_at({"keep_clogs": True}, key.start_mark).value
         elif key.value == "restart" and _child(root, "violates") and "since: restart" not in text:
             key.value = "start"  # A counterexample skipped the step if the server was running.
 

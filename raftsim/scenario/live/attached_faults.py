@@ -1,13 +1,14 @@
 """Inject faults into a running cluster whose faults other processes also change."""
 
 import os
+import time
 from collections.abc import Mapping
 from dataclasses import fields
 from typing import Any
 
 from raftsim.faults.kinds.clocks import ClockFault, SkewClock
 from raftsim.faults.kinds.disks import DiskFault
-from raftsim.faults.kinds.links import ChangeLinks, Cut, CutLinks, LinkChange
+from raftsim.faults.kinds.links import ChangeLinks, ClogLinks, Cut, CutLinks, LinkChange
 from raftsim.faults.partition_shapes import Link
 from raftsim.faults.table import ActiveFault
 from raftsim.local_cluster.errors import ClusterError
@@ -36,6 +37,7 @@ class AttachedFaults(LiveFaults):
                 raise ClusterError(f"{node.faults_path}: corrupt file: {error}") from None
         names = {node.plan.id: name for name, node in self.cluster.nodes.items()}
         self._adopt_cuts(names)
+        self._adopt_clogs(names)
         self._adopt_link_changes(names)
         table = self.table
         for name, desired in self._desired.items():
@@ -53,6 +55,14 @@ class AttachedFaults(LiveFaults):
             self.table.forget(self.table.of(Cut))
             if cuts:
                 self.table.active.append(ActiveFault(CutLinks(frozenset(cuts))))
+
+    def _adopt_clogs(self, names: Mapping[str, str]) -> None:
+        now = time.monotonic()
+        self.table.forget(self.table.of(ClogLinks))
+        for desired in self._desired.values():
+            for (src, dst), until in desired.clogs.items():
+                if until > now and src in names and dst in names:
+                    self.table.active.append(ActiveFault(ClogLinks(frozenset({(names[src], names[dst])}), until - now)))
 
     def _adopt_link_changes(self, names: Mapping[str, str]) -> None:
         if all(desired.models == self._models(name) for name, desired in self._desired.items()):

@@ -2,15 +2,18 @@
 
 import json
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from http.client import HTTPException
 from urllib.parse import parse_qsl
 
+from raftsim.agent.acl_settings import RESET_FILE
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import FAILURES, ProductNode, Response
 from raftsim.scenario.model.operator_calls import OUTCOME, Call, Reply, outcome_of
+from raftsim.scenario.model.target import TargetError
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE
 from raftsim.server.status_types import ServerStatus
 
@@ -61,6 +64,21 @@ def call(node: ClusterNode, call: Call, credentials: Credentials) -> Reply:
     except (*FAILURES, ClusterError) as error:
         return Reply(0, (str(error) if isinstance(node, ProductNode) else LINK_LOST).encode(), UNKNOWN)
     return Reply(status, content, outcome_of(status, outcome))
+
+
+def call_without_privileges(node: ClusterNode, request: Call, credentials: Credentials) -> Reply:
+    """Like `call`, but with the request's own token and reset file. Raises TargetError if the file can't be written."""
+    credentials = replace(credentials, token=request.token)
+    if not request.reset_index:
+        return call(node, request, credentials)
+    path = node.raft_dir.parent / RESET_FILE
+    try:
+        path.write_text(str(request.reset_index))
+        reply = call(node, request, credentials)
+        path.unlink(missing_ok=True)
+    except OSError as error:
+        raise TargetError(f"can't change {RESET_FILE} on {node.plan.name}: {error.strerror}") from None
+    return reply
 
 
 def _as_product(node: ProductNode, call: Call) -> list[Response]:

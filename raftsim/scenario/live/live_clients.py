@@ -27,11 +27,13 @@ class LiveClients:
     `now` returns the scenario time. Clients use `servers` to look up the leader and the zones.
     """
 
-    def __init__(self, cluster: LocalCluster, now: Callable[[], float], servers: ServerDirectory) -> None:
+    def __init__(
+        self, cluster: LocalCluster, now: Callable[[], float], servers: ServerDirectory, owner_token: str = ""
+    ) -> None:
         self._cluster = cluster
         self._now = now
         self._servers = servers
-        self._links = ServerLinks()
+        self._links = ServerLinks(owner_token)
         self._requests: set[asyncio.Task[None]] = set()
         self._closing = False
         self._loop = asyncio.new_event_loop()

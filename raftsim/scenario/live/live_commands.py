@@ -27,8 +27,7 @@ class LiveCommands:
         # The shell's own addresses and token may belong to a production cluster.
         foreign = {*ADDRESS_VARIABLES, "NOMAD_TOKEN"}
         inherited = {name: value for name, value in os.environ.items() if name not in foreign}
-        token = {"NOMAD_TOKEN": cluster.credentials.token} if cluster.credentials.token else {}
-        return inherited | cluster.environment(address) | token
+        return inherited | cluster.environment(address)
 
     def start(self, arguments: Sequence[str], environment: dict[str, str], timeout_s: float) -> SupervisedCommand:
         """Start a command. Raises TargetError."""
@@ -42,7 +41,8 @@ class LiveCommands:
         return command
 
     def deletions(self, server: str, indexes: range) -> Deletions:
-        return streamed_deletions(f"http://{self._cluster.nodes[server].plan.http_address}", indexes)
+        address = f"http://{self._cluster.nodes[server].plan.http_address}"
+        return streamed_deletions(address, indexes, self._cluster.credentials.token)
 
     def close(self) -> None:
         """Stop the commands that are still running."""

@@ -14,10 +14,10 @@ from raftsim.server.change_events import ANY
 _STREAM_TIMEOUT_S: Final = 2.0
 
 
-def streamed_deletions(address: str, indexes: range) -> Deletions:
+def streamed_deletions(address: str, indexes: range, token: str = "") -> Deletions:
     """Read a live server's event stream, until it has covered `indexes` or stops."""
     deletions = Deletions()
-    client = Client(address).within(_STREAM_TIMEOUT_S)
+    client = Client(address, token=token).within(_STREAM_TIMEOUT_S)
     stream = client.stream("/v1/event/stream", topic=TOPIC, namespace=ANY, index=str(indexes.start))
     with suppress(ApiError):
         for events in _batches(stream):

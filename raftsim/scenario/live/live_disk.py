@@ -72,7 +72,9 @@ class LiveDisk(Disk):
         return lambda: self._state.unexpected_exits(self._name) > before
 
     def _baseline(self) -> dict[str, object]:
-        return {} if self._model is None else {"sync": _sync_delay(self._model, 1)}
+        if (model := self._model) is None:
+            return {}
+        return {"sync": _sync_delay(model, 1), "save": plain_delay(Uniform(model.save_min_s, model.save_max_s))}
 
 
 def _sync_delay(model: DiskModel, factor: float) -> object:

@@ -31,6 +31,7 @@ from raftsim.scenario.live.live_api import call
 from raftsim.scenario.live.live_disk import LiveDisk
 from raftsim.scenario.live.live_hold import LiveHold
 from raftsim.scenario.live.live_meter import LiveMeter
+from raftsim.scenario.live.live_versions import LiveVersions
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import Pairs, TargetError
@@ -72,6 +73,7 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines, Interceptions
         self._cuts: set[tuple[str, str]] = set()
         self._changes: LinkChanges = {}  # link model changes from active faults
         self._disk = scenario.disks.model if scenario.disks.given else None
+        self.versions = LiveVersions(cluster, scenario) if scenario.previous_machine else None
         self._prepare_servers()
 
     # Links
@@ -106,6 +108,12 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines, Interceptions
             link = self._link(src, dst)
             clogs[link] = until if may_shorten else max(until, clogs.get(link, until))
         self.fault_state.push({dst for _, dst in links}, "links")
+
+    def end_clogs(self) -> None:
+        clogged = [name for name, desired in self._desired.items() if desired.clogs]
+        for name in clogged:
+            self._desired[name].clogs.clear()
+        self.fault_state.push(clogged, "links")
 
     def link_effects(self, pairs: Pairs, effects: Sequence[str]) -> list[int]:
         counts = self.fault_state.counts()
@@ -214,10 +222,9 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines, Interceptions
         return had_log
 
     def add(self, name: str, zone: str | None, raft_protocol: int | None) -> None:
-        assert raft_protocol is None, "the scenario should have been rejected before the run"
         if zone is not None:
             self.zone_of[name] = zone
-        self.cluster.add(name, prepare=lambda: self._prepare_server(name))
+        self.cluster.add(name, prepare=lambda: self._prepare_new_server(name), raft_protocol=raft_protocol)
         self.fault_state.push(self._desired, "links")
 
     def set_peer_protocol(self, name: str, peer_protocol: int) -> None:
@@ -253,12 +260,18 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines, Interceptions
         plans = [(nodes[member].plan, is_voter) for member, is_voter in members.items()]
         path = nodes[name].raft_dir / PEERS_JSON
         servers = [(Server(plan.id, plan.rpc_address), is_voter) for plan, is_voter in plans]
-        path.write_text(format_peers_json(servers, self.cluster.plan.spec.raft_protocol))
+        plan = nodes[name].plan
+        path.write_text(format_peers_json(servers, 2 if plan.id == plan.rpc_address else 3))
         return lambda: not path.exists()
 
     def _prepare_servers(self) -> None:
         for name in self.cluster.nodes:
             self._prepare_server(name)
+
+    def _prepare_new_server(self, name: str) -> None:
+        self._prepare_server(name)
+        if self.versions is not None:
+            self.versions.deploy(name, self.versions.latest)
 
     def _prepare_server(self, name: str) -> None:
         """Write the initial fault file for a server that is about to start, and update the other servers' files."""

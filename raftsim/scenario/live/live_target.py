@@ -14,20 +14,21 @@ from threading import Lock
 from typing import cast
 
 from raftsim.agent.config_values import MAX_SERVERS
-from raftsim.agent.import_state_machine import NamedMachine, absolute, import_state_machine
+from raftsim.agent.import_state_machine import import_state_machine
 from raftsim.agent.process import DEAD, RUNNING, poll_until
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.products.programs import adapter_of
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_scenario import scenario_directory
-from raftsim.scenario.live.live_api import STATUS_TIMEOUT_S, StatusReader, call
+from raftsim.scenario.live.live_api import STATUS_TIMEOUT_S, StatusReader, call, call_without_privileges
 from raftsim.scenario.live.live_clients import LiveClients
 from raftsim.scenario.live.live_commands import LiveCommands
 from raftsim.scenario.live.live_faults import LiveFaults
+from raftsim.scenario.live.live_versions import machine_config
 from raftsim.scenario.live.on_product import slack_of
 from raftsim.scenario.live.premises import product_config
 from raftsim.scenario.model.client_group import MAX_CLIENTS, ClientGroup
@@ -64,7 +65,8 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
             try:
                 cluster.start()
                 home = scenario_directory(scenario.file)
-                with closing(LiveTarget(cluster, faults, seed, slack, command_directory=home)) as target:
+                target = LiveTarget(cluster, faults, seed, slack, command_directory=home, acl=scenario.cluster.acl)
+                with closing(target):
                     yield target
             finally:
                 cluster.kill_all()
@@ -78,7 +80,8 @@ class LiveTarget:
     """Implements `Target` for a cluster that is already running.
 
     The scenario time starts now, or at `started`, which is a value of `time.monotonic`. The target only runs the
-    commands of `exec` steps if it has a `command_directory`.
+    commands of `exec` steps if it has a `command_directory`. With `acl`, an `operator` step only has its own token, and
+    reads and writes use the owner token. Without it, every operator request uses the owner token, if there is one.
     """
 
     invariants = ()  # invariant checkers need every event, which live servers don't provide
@@ -92,11 +95,13 @@ class LiveTarget:
         started: float | None = None,
         *,
         command_directory: Path | None = None,
+        acl: bool = False,
     ) -> None:
         program = cluster.plan.spec.program
         self.slack = slack * slack_of(program)
         self._poll_s = PRODUCT_POLL_S if program else POLL_S
         self._seed = seed
+        self._acl = acl
         self.faults = faults
         self.fault_table = faults.table
         machine = cluster.plan.spec.machine
@@ -114,7 +119,7 @@ class LiveTarget:
         self.snapshot_loads = SnapshotLoads()
         self.meter = faults.meter
         self.meter.started = time.monotonic() if started is None else started
-        self._live_clients = LiveClients(cluster, self.now, self)
+        self._live_clients = LiveClients(cluster, self.now, self, cluster.credentials.token if acl else "")
         self._poll()
 
     def close(self) -> None:
@@ -202,7 +207,8 @@ class LiveTarget:
 
     def call(self, name: str, request: Call) -> LiveCall:
         self.meter.note_call(request, self.ids)
-        return LiveCall(self._requests.submit(call, self._cluster.nodes[name], request, self._cluster.credentials))
+        send = call_without_privileges if self._acl and not request.as_owner else call
+        return LiveCall(self._requests.submit(send, self._cluster.nodes[name], request, self._cluster.credentials))
 
     def clients(self, group: ClientGroup, name: str) -> ClientRun:
         return self._live_clients.begin(group, name, f"{self._seed}/{name}", self.samples)
@@ -313,7 +319,6 @@ def spec_of(scenario: Scenario) -> ClusterSpec:
     """
     cluster = scenario.cluster
     settings = cluster.settings
-    machine = {MACHINE: absolute(scenario.machine.name)} if isinstance(scenario.machine, NamedMachine) else {}
     spec = ClusterSpec(
         nodes=cluster.nodes,
         names=cluster.names,
@@ -321,10 +326,11 @@ def spec_of(scenario: Scenario) -> ClusterSpec:
         rpc_port=0,
         raft_protocol=cluster.raft_protocol,
         faults=True,
+        acl=cluster.acl,
         election_timeout_min_s=settings.election_timeout_min_s,
         election_timeout_max_s=settings.election_timeout_max_s,
         heartbeat_interval_s=settings.heartbeat_interval_s,
-        config={"raftsim.peer_protocol": cluster.peer_protocol, **machine},
+        config={"raftsim.peer_protocol": cluster.peer_protocol, **machine_config(scenario)},
     )
     if not scenario.on:
         return spec

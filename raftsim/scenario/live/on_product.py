@@ -103,6 +103,7 @@ def impossible(scenario: Scenario) -> list[str]:
     models = [network.model, *network.zones.values()]
     used = {
         "machine": scenario.has_custom_machine,
+        "cluster.acl": cluster.acl,
         "clocks": scenario.clocks,
         "disks": scenario.disks.given,
         "voter: false": cluster.non_voters,
@@ -160,6 +161,8 @@ def _action_features(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
             yield "restart: with a protocol, or without a start"
         case Join(member=False):
             yield "join: without membership"
+        case Join() if action.raft_protocol is not None:
+            yield "join: raft_protocol"
         case Change() if [op for op, _ in action.changes] != [REMOVE]:
             yield "change"
         case AttemptChange(change="demote"):

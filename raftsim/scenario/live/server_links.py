@@ -26,9 +26,10 @@ class RequestTicket:
 
 
 class ServerLinks:
-    """The connections that all of a scenario's clients share."""
+    """The connections that all of a scenario's clients share. Servers with ACLs require `owner_token`."""
 
-    def __init__(self) -> None:
+    def __init__(self, owner_token: str = "") -> None:
+        self._owner_token = owner_token
         self._links: dict[tuple[str, type[Command | Query]], asyncio.Task[Link]] = {}
 
     async def send(self, address: str, request: Command | Query) -> Outcome:
@@ -60,5 +61,6 @@ class ServerLinks:
         """
         task = self._links.get((address, kind))
         if task is None or (task.done() and (task.cancelled() or task.exception() or not task.result().up)):
-            task = self._links[address, kind] = asyncio.create_task(Link.open(address, "", SETTINGS, None))
+            opening = Link.open(address, "", SETTINGS, None, owner_token=self._owner_token)
+            task = self._links[address, kind] = asyncio.create_task(opening)
         return await asyncio.shield(task)

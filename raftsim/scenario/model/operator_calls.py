@@ -23,7 +23,8 @@ class Call:
     """A request to the operator API.
 
     `target` is the path and query string, and `body` is JSON or a snapshot archive. `reset_index` is the value in the
-    management token reset file while the request runs, or 0 for no file.
+    management token reset file while the request runs, or 0 for no file. With `as_owner`, the request needs no
+    token, because it's a step's own and not one that the scenario spells out.
     """
 
     method: str
@@ -31,6 +32,7 @@ class Call:
     body: bytes = b""
     token: str = ""
     reset_index: int = 0
+    as_owner: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,17 +54,17 @@ class Reply:
 
 
 def remove_peer(id: str) -> Call:
-    return Call("DELETE", f"/v1/operator/raft/peer?id={quote(id, safe='')}")
+    return Call("DELETE", f"/v1/operator/raft/peer?id={quote(id, safe='')}", as_owner=True)
 
 
 def transfer_leadership(id: str) -> Call:
-    return Call("PUT", f"/v1/operator/raft/transfer-leadership?id={quote(id, safe='')}")
+    return Call("PUT", f"/v1/operator/raft/transfer-leadership?id={quote(id, safe='')}", as_owner=True)
 
 
 def change_members(changes: Iterable[tuple[str, str, str]]) -> Call:
     """Build a membership change request from (op, server ID, address) tuples. The ops come from raft/config.py."""
     entries = [{"op": _WORDS[op], "id": id, "address": address} for op, id, address in changes]
-    return Call("PUT", "/v1/raftsim/members", json.dumps({"changes": entries}).encode())
+    return Call("PUT", "/v1/raftsim/members", json.dumps({"changes": entries}).encode(), as_owner=True)
 
 
 def outcome_of(status: int, header: str | None) -> Literal["ok", "refused", "unknown"]:

@@ -6,7 +6,7 @@ from typing import Any
 
 from raftsim.faults.fault import AnyFault, ServerFault
 from raftsim.faults.kinds.disks import DiskFault
-from raftsim.faults.kinds.links import LinkFault
+from raftsim.faults.kinds.links import ClogLinks, LinkFault
 from raftsim.faults.kinds.processes import Outage, Pause
 from raftsim.faults.table import FaultTable
 from raftsim.scenario.model.selectors import Selector
@@ -131,12 +131,16 @@ class Resume(ServerStep):
 
 @dataclass(frozen=True, slots=True)
 class Heal:
+    """Clear every link fault, except those of the `kept` classes."""
+
+    kept: tuple[type[AnyFault], ...] = ()
+
     async def execute(self, context: RunContext) -> None:
         faults = context.fault_table.of(LinkFault)
         isolated = sorted(context.server_groups.isolated)
         if not faults:
             context.vacuous.append("heal all: no server was isolated")
-        context.fault_table.clear(faults)
+        _clear_links(context.fault_table, self.kept)
         without_isolation = "links" if faults else "nothing"
         context.announce("heal", "all", tuple(isolated), subject=", ".join(isolated) or without_isolation)
 
@@ -161,8 +165,14 @@ class ClearFaults:
 
 
 def clear_all_but_outages(table: FaultTable[Any], kept: tuple[type[AnyFault], ...] = ()) -> None:
-    table.clear(table.of(LinkFault))
+    _clear_links(table, kept)
     # Repair a server before it resumes or restarts.
     table.clear(sorted(table.of(DiskFault), key=lambda row: row.fault.location))
     on_servers = [row for row in table.rows if not isinstance(row.fault, (Outage, *kept))]
     table.clear(sorted(on_servers, key=lambda row: (row.fault.interrupts_service, row.fault.location)))
+
+
+def _clear_links(table: FaultTable[Any], kept: tuple[type[AnyFault], ...]) -> None:
+    rows = [row for row in table.of(LinkFault) if not isinstance(row.fault, kept)]
+    # Clogs end last, because a cut would drop the messages that they release.
+    table.clear(sorted(rows, key=lambda row: isinstance(row.fault, ClogLinks)))

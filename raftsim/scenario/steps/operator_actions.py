@@ -297,7 +297,7 @@ async def _snapshot_request(
 ) -> bytes:
     """Send a snapshot request and return the response body. Raises Ended if the request fails."""
     label = f"{verb} {snapshot}"
-    call = Call(method, "/v1/operator/snapshot", archive)
+    call = Call(method, "/v1/operator/snapshot", archive, as_owner=True)
     via, reply = await _retry_until_done(context, label, retry_policy, call, lambda *_: True, verb=verb)
     if reply.outcome != OK:
         raise context.violated(f"{label} via {via}: {format_reply(reply)}")

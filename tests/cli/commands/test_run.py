@@ -239,7 +239,7 @@ def test_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str])
         (["passes", "-live", "-slack=0.5"], "0.5 is not in the range"),
         (
             ["passes", "simulated", "-live"],
-            "scenarios/simulated.yaml: error: -live doesn't support disks.save, settings.stickiness",
+            "scenarios/simulated.yaml: error: -live doesn't support settings.stickiness",
         ),
     ],
 )

@@ -13,6 +13,7 @@ from raftsim.network.wire.client_protocol import (
     Answer,
     ClientHello,
     ClientRejection,
+    OwnerHello,
     Welcome,
     decode_answer,
     decode_hello,
@@ -62,6 +63,7 @@ def test_has_list_is_false_for_plain_values() -> None:
     ("hello", "fields"),
     [
         (ClientHello("c"), (1, "c")),
+        (OwnerHello("c", "t"), (4, "c", "t")),
         (Welcome("c", "n1", "a:1", "h"), (2, "c", "n1", "a:1", "h")),
         (ClientRejection("busy"), (3, "busy")),
     ],

@@ -55,6 +55,11 @@ def test_simulator_only_scenario_is_rejected(capsys: pytest.CaptureFixture[str])
         cut_before_repair(parse("def scenario(c):\n    c.crash('n1')\n", "my.py"), 1.0)
 
 
+def test_scenario_with_acls_is_rejected():
+    with pytest.raises(NoDrill, match="enables ACLs"):
+        cut_before_repair(parse("name: a\ncluster: {acl: true}\nsteps: [crash: n1]", "a.yaml"), 1.0)
+
+
 def test_client_tries_an_isolated_server_only_once(monkeypatch: pytest.MonkeyPatch) -> None:
     tried_ports: list[int] = []
     nodes = {name: SimpleNamespace(state=lambda: RUNNING, plan=SimpleNamespace(http_port=int(name))) for name in "123"}

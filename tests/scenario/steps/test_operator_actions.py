@@ -8,7 +8,6 @@ from raftsim.cli.main import main
 from raftsim.faults.partition_shapes import SHAPES
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
-from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, PASS, VACUOUS, VIOLATED, Report
 
@@ -189,7 +188,6 @@ def test_operator_step_requires_a_token_with_acls() -> None:
     last = f"{again}  - operator: {{{peers}}}\n"
     report = run_simulated(parse(text + last, "x"), 7, lambda _: None)
     assert (report.line, "expected status 2xx, got 403 Permission denied" in report.reason) == (8, True), report.reason
-    assert only_simulated(parse(text, "x")) == ["cluster.acl"]
 
 
 def test_servers_with_a_different_protocol_join() -> None:
@@ -353,7 +351,6 @@ def test_disk_models() -> None:
     assert (slow.virtual_s or 0) > (fast.virtual_s or 0) + 10 * 0.09
     in_bytes = parse(f"disks: {{form: bytes, save: [1s, 2s]}}\n{HEAD}  - run: 1s\n", "x")
     assert (in_bytes.disks.model.form, in_bytes.disks.model.save_max_s) == ("bytes", 2.0)
-    assert only_simulated(in_bytes) == ["disks.save"]
 
 
 @pytest.mark.live

@@ -55,7 +55,7 @@ export function repairs({ present, names }) {
   const pausedServers = membersWhere(({ paused }) => paused);
   const down = membersWhere(({ up }) => !up);
   const steps = [
-    ...(cuts.size || faultsOf("link").length ? [{ heal: "all" }] : []),
+    ...(cuts.size || faultsOf("link").length || faultsOf("clog").length ? [{ heal: "all" }] : []),
     ...[...disks].map((node) => ({ disk: { node, repair: true } })),
     ...clocks.map(({ target }) => ({ clock: { node: target[1], rate: 1 } })),
     ...(pausedServers.length ? [{ resume: pausedServers }] : []),
