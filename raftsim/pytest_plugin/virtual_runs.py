@@ -84,6 +84,7 @@ def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
             _clear_captured_output(item.funcargs)
         attempt, start_s = Attempt(seed, options, limit_s, trace, search_run=search_run), monotonic()
         action_records.append(_run_once(item, test, attempt))
+        search.coverage.safeguard_refusals.add(attempt.safeguard_refusals, search.plan)
         return attempt.ineffective_faults
 
     with patched():

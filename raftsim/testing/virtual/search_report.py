@@ -13,6 +13,7 @@ from raftsim.base.vacuous_warning import warn_vacuous
 from raftsim.faults.kinds.processes import Crash
 from raftsim.faults.request_menu import OUTAGE_S
 from raftsim.sim.request_faults import SeenRequest, ServerOutage, Strike
+from raftsim.testing.virtual.safeguard_refusals import SafeguardRefusals
 from raftsim.testing.virtual.search_output import OUTPUT
 from raftsim.testing.virtual.search_run import Plan, SearchRun, format_plan
 
@@ -38,6 +39,7 @@ class Coverage:
     skipped: int = 0
     prevented: int = 0  # runs in which an outage made one of the test's own calls impossible
     missed_by_hand: list[Plan] = field(default_factory=list)  # for each seed, the given faults that didn't strike
+    safeguard_refusals: SafeguardRefusals = field(default_factory=SafeguardRefusals)
 
     def add_first_run(self, run: SearchRun, repeated_requests: int) -> None:
         self.seeds += 1
@@ -60,6 +62,8 @@ class Coverage:
         """Print the summary of a test that passed, and warn if no fault struck."""
         if self.depth and self.kinds:
             OUTPUT.get().summary(list(self._summary()))
+        if refusals := self.safeguard_refusals.summary():
+            OUTPUT.get().summary(refusals)
         if problem := self._problem():
             warn_vacuous(problem, location, is_wrong_pass=True)
 
