@@ -6,6 +6,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.saved_format import as_run_by
 from raftsim.scenario.language.yaml_output import read, write
+from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.runner import run_simulated
 from tests.cli.terminal import COMMAND
 from tests.products.test_real_servers import needs, run_isolated
@@ -95,9 +96,9 @@ def problem_of(text, seed=1):
     return "" if report.verdict == "pass" else report.problem
 
 
-def run_live(text, directory, *options):
+def run_on(product, text, directory):
     (directory / "x.yaml").write_text(text)
-    done = run_isolated(*COMMAND, "run", "x.yaml", "-live", "-seed=1", *options, directory=directory)
+    done = run_isolated(*COMMAND, "run", "x.yaml", "-live", "-seed=1", f"-on={product}", directory=directory)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -114,12 +115,12 @@ def test_model_in_the_agent_tier(name):
 
 
 @pytest.mark.live
-@pytest.mark.linux
 @pytest.mark.soak
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("name", ["long-after-a-crash", "by-address", "running-leader"])
-def test_model_on_live_servers(name, tmp_path):
-    run_live(scenario(REMOVALS[name], "product: nomad"), tmp_path, "-slack=3")
+def test_model_on_live_servers(name):
+    report = run_live(parse(scenario(REMOVALS[name], "product: nomad"), "x.yaml"), 1, 3.0, lambda _: None)
+    assert report.verdict == "pass", report.problem
 
 
 @pytest.mark.products
@@ -130,7 +131,7 @@ class TestRealServers:
     @pytest.mark.parametrize("name", REMOVALS)
     def test_nomad_gives_the_models_result(self, name, tmp_path):
         needs("nomad")
-        run_live(scenario(REMOVALS[name]), tmp_path, "-on=nomad")
+        run_on("nomad", scenario(REMOVALS[name]), tmp_path)
 
     @pytest.mark.parametrize(
         ("product", "steps"),
@@ -145,7 +146,7 @@ class TestRealServers:
     def test_other_products_give_their_models_results(self, product, steps, tmp_path):
         needs(product)
         assert problem_of(scenario(steps, f"product: {product}")) == ""
-        run_live(scenario(steps), tmp_path, f"-on={product}")
+        run_on(product, scenario(steps), tmp_path)
 
 
 @pytest.mark.parametrize(

@@ -49,6 +49,6 @@ FACTS: Final = gossip_product(
         OlderReleases(release=(1, 9), facts={"pre_vote": False}),
         OlderReleases(release=(1, 8), facts={"health": "nomad server members"}),
         OlderReleases(release=(1, 7), lacks=("transfer",)),
-        OlderReleases(release=(1, 3), facts={"raft_protocol": 2}),  # according to the upgrade guide for 1.3.0
+        OlderReleases(release=(1, 3), facts={"raft_protocol": 2}),  # according to the changelog of 1.3.0
     ),
 )

@@ -87,7 +87,8 @@ def _as_product(node: ProductNode, call: Call) -> list[Response]:
     Returns an empty list, without sending anything, if the product has no equivalent.
     """
     path, _, query = call.target.partition("?")
-    id = dict(parse_qsl(query)).get("id", "")
+    parameters = dict(parse_qsl(query, keep_blank_values=True))
+    id = parameters["id"] if parameters.keys() == {"id"} else ""  # An equivalent would drop any other parameter.
     is_known = any(server.plan.id == id for server in (node, *node.peers))
     if is_known and (call.method, path) == ("DELETE", "/v1/operator/raft/peer"):
         return [node.remove(id)]
