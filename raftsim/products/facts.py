@@ -10,11 +10,11 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
+from raftsim.base.address_removal import AddressRemoval
 from raftsim.products.autopilot_settings import AutopilotSettings
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Operation, Procedure
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
-from raftsim.server.node_settings import AddressRemoval
 
 RAFTSIM: Final = "raftsim"  # both the key and the title for raftsim's own servers
 

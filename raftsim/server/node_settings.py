@@ -1,18 +1,10 @@
 """A node's limits and timeouts. The protocol's settings are in raft/settings.py."""
 
 from dataclasses import dataclass
-from enum import IntEnum
 
+from raftsim.base.address_removal import AddressRemoval
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
 from raftsim.machine.scheduler_config import SCHEDULER, SchedulerConfig
-
-
-class AddressRemoval(IntEnum):
-    """What the HTTP API does with a request to remove a peer by its address."""
-
-    WORKS = 0
-    NEEDS_PROTOCOL_2 = 1  # With Raft protocol 3, the leader finds the peer, but then fails.
-    REJECTED = 2  # The API only takes an ID.
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,10 +2,10 @@
 
 from typing import Final
 
+from raftsim.base.address_removal import AddressRemoval
 from raftsim.products.facts import OlderReleases
 from raftsim.products.hashicorp.facts import agent_procedures, gossip_product, peers_json_recovery
 from raftsim.products.procedures import Procedure, on_server
-from raftsim.server.node_settings import AddressRemoval
 
 _REMOVE: Final = "consul operator raft remove-peer -id={id}"
 

@@ -3,11 +3,11 @@
 from functools import partial
 from typing import Final
 
+from raftsim.base.address_removal import AddressRemoval
 from raftsim.products.facts import Change, MemberColumns, Membership, OlderReleases, Product
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Instruction, Procedure, on_server, process_procedures
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
-from raftsim.server.node_settings import AddressRemoval
 
 _UNHEALTHY: Final = "etcd rejects the change with 'etcdserver: unhealthy cluster'"
 _BEHIND: Final = (

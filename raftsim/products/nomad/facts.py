@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from raftsim.base.address_removal import AddressRemoval
 from raftsim.products.facts import OlderReleases
 from raftsim.products.hashicorp.facts import (
     GOSSIP_DIFFERENCES,
@@ -12,7 +13,6 @@ from raftsim.products.hashicorp.facts import (
     gossip_product,
     peers_json_recovery,
 )
-from raftsim.server.node_settings import AddressRemoval
 
 _REMOVE: Final = "nomad operator raft remove-peer -peer-id={id}"
 

@@ -3,6 +3,7 @@
 from dataclasses import replace
 from typing import Final
 
+from raftsim.base.address_removal import AddressRemoval
 from raftsim.products.autopilot_settings import AutopilotSettings
 from raftsim.products.facts import MemberColumns, OlderReleases, Product
 from raftsim.products.hashicorp.facts import (
@@ -14,7 +15,6 @@ from raftsim.products.hashicorp.facts import (
 )
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Instruction, Operation, Procedure, on_server, process_procedures
-from raftsim.server.node_settings import AddressRemoval
 
 _STEP_DOWN_S: Final = 5.0  # `step-down` returns before another server is active
 _DIFFERENCES: Final = {
