@@ -11,7 +11,7 @@
 - `faults_in_effect.py` and `injected_fault.py`: the list of faults that every tool shows
 - `clear_faults.py` and `cluster_faults.py`: clear every fault, and report changes to faults as trace events
 - `catching_up.py`: waits until a restarted server counts toward the quorum
-- `membership.py` and `replaced_servers.py`: which servers are members, and which were removed or replaced
+- `membership.py`, `stopped_members.py`, and `replaced_servers.py`: which servers are members, and which were replaced
 - `disks.py`, `stored_logs.py`, and `electability.py`: what the disks hold, and who can win an election with them
 - `recovery_journal.py`: remembers the members across an interruption of `ops/recovery/`
 - `local_faults.py`: injects and clears faults through the fault table

@@ -1,7 +1,7 @@
 """Run individual steps from the web UI on a running local cluster."""
 
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace
 from itertools import permutations
@@ -9,17 +9,22 @@ from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, PAUSED
 from raftsim.base.errors import Refused
+from raftsim.base.phrases import listed
 from raftsim.faults.fault import AnyFault
 from raftsim.faults.kinds.links import ChangeLinks, Isolate, LinkFault
 from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.faults.table import Repair, out_of_service
 from raftsim.local_cluster import action_log
+from raftsim.local_cluster.clear_faults import clear_faults
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import link_faults
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.link_fault_groups import CUT, LinkFaults
+from raftsim.local_cluster.stopped_members import stopped_members
 from raftsim.scenario.interactive.recorded_steps import cluster_section
+from raftsim.scenario.interactive.repairs import RECOVER, REPAIR
 from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps
 from raftsim.scenario.language.read_network import LINK
 from raftsim.scenario.language.read_scenario import scenario_from_head
@@ -27,6 +32,7 @@ from raftsim.scenario.language.write_faults import fault_steps
 from raftsim.scenario.language.yaml_output import Document, Step
 from raftsim.scenario.live.attached_faults import AttachedFaults
 from raftsim.scenario.live.live_target import LiveTarget
+from raftsim.scenario.steps.coroutines import run_until_complete
 
 SLACK: Final = 1.0
 
@@ -68,6 +74,19 @@ class LiveInteractiveSteps:
     def do(self, step: Step, *, follows: bool = False) -> Future[str]:  # noqa: ARG002 - live servers can't rewind
         return self._executor.submit(self._execute, step)
 
+    def replace_history[T](self, work: Callable[[], T]) -> Future[T]:
+        """Run `work` between steps. It may start servers or force a recovery, so the recording starts over."""
+
+        def run() -> T:
+            try:
+                return work()
+            except ClusterError as error:
+                raise Refused(str(error)) from None
+            finally:
+                self._last_names = ()
+
+        return self._executor.submit(run)
+
     def close(self) -> None:
         """Stop accepting steps, and wait for the current one. The servers keep running, unless they're tied."""
         if self._target is not None and self._cluster.is_tied:
@@ -80,6 +99,8 @@ class LiveInteractiveSteps:
         return {"cluster": cluster_of(replace(self._cluster.plan.spec, nodes=len(self._cluster.nodes)))}
 
     def _execute(self, step: Step) -> str:
+        if RECOVER in step:
+            raise Refused("live servers are recovered with 'raftsim cluster recover', which keeps a backup")
         try:
             return self._sync_and_execute(step)
         except ClusterError as error:
@@ -110,7 +131,7 @@ class LiveInteractiveSteps:
         applied: list[AnyFault | Repair] = []
         table.observer = applied.append
         try:
-            reply = self._steps.do(step)
+            reply = self._repair(self._steps, step[REPAIR]) if REPAIR in step else self._steps.do(step)
         finally:
             table.observer = None
             self._last_names = self._target.names
@@ -124,6 +145,20 @@ class LiveInteractiveSteps:
                     self._cluster.directory, action_log.Action(time.time(), action_log.STEP, server, logged)
                 )
         return reply
+
+    def _repair(self, steps: InteractiveSteps, scope: object) -> str:
+        """Clear the faults as `cluster heal -all` does, because other commands inject some that no step knows of."""
+        cluster = self._cluster
+        steps.last_recorded = []
+        has_faults = bool(faults_in_effect(cluster)) or any(node.state() == PAUSED for node in cluster.nodes.values())
+        if has_faults and cluster.plan.spec.faults:
+            unresponsive = clear_faults(cluster)
+            steps.notice_repair()
+            self._faults.reload()
+            if unresponsive:
+                raise Refused(f"no response from {listed(unresponsive)}. Restart it to clear its faults")
+        stopped = stopped_members(cluster) if scope == "all" else []
+        return run_until_complete(steps.repair(stopped, has_cleared=has_faults))
 
 
 def _fault_steps(step: Step, applied: Sequence[AnyFault | Repair], names: Sequence[str]) -> Iterator[tuple[str, Step]]:

@@ -2,15 +2,18 @@
 
 import json
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import replace
 from http import HTTPStatus
 from typing import Final
 
 from raftsim.base.errors import NoEffect, Refused
+from raftsim.base.phrases import listed
 from raftsim.faults.kinds.disks import DiskFault
-from raftsim.faults.kinds.processes import Crash
+from raftsim.faults.kinds.processes import Crash, Outage
 from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
+from raftsim.scenario.interactive.repairs import RECOVER, REPAIR, fault_repairs, member_votes, recovery_steps
 from raftsim.scenario.language.problems import BadScenario, FieldError
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.yaml_output import Document, Step, write
@@ -24,7 +27,7 @@ from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.fault_actions import Release
 from raftsim.scenario.steps.inject_and_repair import InjectFault
 from raftsim.scenario.steps.operator_actions import Operator, send_request
-from raftsim.scenario.steps.run_context import Ended, Line, RunContext
+from raftsim.scenario.steps.run_context import Ended, Line, RunContext, Unmatched
 from raftsim.scenario.steps.run_report import Report
 
 NAME: Final = "by-hand"
@@ -37,6 +40,8 @@ STEPS: Final = {
     "resume": "resumed {}",
     "isolate": "isolated {}",
     "heal": "healed all links",
+    "clear_faults": "",
+    "peers_json": "",
     "link": "updated the link {}",
     "disk": "updated the disk on {}",
     "clock": "adjusted the clock on {}",
@@ -55,6 +60,14 @@ STEPS: Final = {
     "deliver": "delivered {}",
     "drop": "dropped {}",
     "duplicate": "duplicated {}",
+}
+WITHOUT_LEADER: Final = {
+    "put": "nothing was written",
+    "get": "nothing was read",
+    "crash": "no server was killed",
+    "isolate": "no server was isolated",
+    "remove": "no server was removed",
+    "transfer": "there's no leadership to transfer",
 }
 COMMENT: Final = (
     "Recorded from manual actions. To replay them: raftsim run FILE",
@@ -76,7 +89,7 @@ class InteractiveSteps:
     For `on`, see `Scenario`.
     """
 
-    steps = tuple(STEPS)
+    steps = (*STEPS, REPAIR)
 
     def __init__(
         self,
@@ -133,6 +146,11 @@ class InteractiveSteps:
 
     async def execute(self, step: Step) -> str:
         """Run a step like `do`, for a caller that does other work while the step is in progress."""
+        if REPAIR in step:
+            members = member_votes(self._context) if step[REPAIR] == "all" else {}
+            return await self.repair([name for name in members if not self._context.target.is_up(name)])
+        if RECOVER in step:
+            return await self._recover(step[RECOVER])
         view = self._context.view()
         leader = view.leader()
         now = self._now()
@@ -146,6 +164,8 @@ class InteractiveSteps:
             raise Refused(invalid.summary()) from None
         except FieldError as error:
             raise Refused(str(error)) from None
+        except Unmatched as error:
+            raise Refused(_explain_unmatched(error, step)) from None
         except Ended as end:
             raise Refused(end.problem) from None
         except TargetError as error:
@@ -157,6 +177,41 @@ class InteractiveSteps:
         if may_read and (problem := outdated_read(checkable_history(self._context.requests), started)):
             return f"{reply}. Warning: {problem}"
         return reply
+
+    async def repair(self, stopped: Iterable[str], *, has_cleared: bool = False) -> str:
+        """Clear the faults and restart the `stopped` servers. One step's failure doesn't keep the rest from running."""
+        repairs = fault_repairs(self._context.fault_table, self.holds)
+        restarted, problems = [], []
+        for step in (*repairs, *({"restart": name} for name in stopped)):
+            try:
+                await self.execute(step)
+            except NoEffect:
+                continue  # The fault has expired, or an earlier step has cleared it.
+            except Refused as error:
+                problems.append(str(error))
+            else:
+                restarted += [step["restart"]] if "restart" in step else []
+        if problems:
+            raise Refused("; ".join(problems))
+        cleared = "cleared all faults" if repairs or has_cleared else ""
+        started = f"restarted {listed(restarted)}" if restarted else ""
+        return ", and ".join(filter(None, (cleared, started))) or "nothing to heal or restart"
+
+    def notice_repair(self) -> None:
+        """Record that every fault and hold was cleared elsewhere."""
+        table = self._context.fault_table
+        self._script.add(fault_repairs(table, self.holds), self._now(), None, 0)
+        table.forget(row for row in table.rows if not isinstance(row.fault, Outage))
+        self._context.holds.clear()
+
+    async def _recover(self, survivor: object) -> str:
+        target = self._context.target
+        if not isinstance(survivor, str) or survivor not in target.names:
+            raise Refused(f"'{RECOVER}' needs the name of the server whose log to keep")
+        for step in recovery_steps(survivor, member_votes(self._context), target.is_up):
+            with suppress(NoEffect):
+                await self.execute(step)
+        return f"{survivor} is the leader after a forced recovery"
 
     def notice(self, step: Step) -> None:
         """Record a step that was run elsewhere.
@@ -214,6 +269,18 @@ class InteractiveSteps:
     def _fault_counts(self) -> tuple[int, int]:
         """Return the number of reported faults and the number of active faults."""
         return len(self._context.report.faults), len(self._context.fault_table.rows)
+
+
+def _explain_unmatched(error: Unmatched, step: Step) -> str:
+    """Say why a step had no server to act on. The user pressed a button, and has never seen a selector."""
+    if error.qualifier:
+        return f"this action needs a server{error.qualifier}, and {error.selector} isn't one"
+    if error.selector != "leader":
+        return error.problem
+    request = step.get("operator")
+    keys = request if isinstance(request, dict) else step
+    consequence = next((WITHOUT_LEADER[key] for key in keys if key in WITHOUT_LEADER), "this action can't finish")
+    return f"there's no leader, so {consequence}"
 
 
 def _without_values(document: Step, action: Operator) -> Step:

@@ -7,8 +7,10 @@ from typing import Any, Final
 
 from raftsim.scenario.model.operator_calls import REFERENCE, Reply
 from raftsim.scenario.steps.run_context import RunContext
+from raftsim.server.requests import OK
 
 MAX_SHOWN: Final = 120
+_ERROR_CHARS: Final = 600  # enough for any of the servers' own explanations
 GZIP: Final = b"\x1f\x8b"  # the magic number at the start of a gzip file
 
 
@@ -54,7 +56,8 @@ def format_reply(reply: Reply | None) -> str:
     if reply.content.startswith(GZIP):
         return f"{reply.status} ({len(reply.content):,}-byte archive)"
     text = " ".join(reply.body.split())
-    short = text if len(text) <= MAX_SHOWN else text[:MAX_SHOWN] + "..."
+    limit = MAX_SHOWN if reply.outcome == OK else _ERROR_CHARS
+    short = text if len(text) <= limit else text[:limit] + "..."
     return f"{reply.status} {short}".rstrip() if reply.status else short
 
 

@@ -352,8 +352,7 @@ class RunContext:
         servers = tuple(filter(where, selected))
         if not servers:
             advice = "" if selected else self.advisor().on_selector(selector)
-            problem = f"'{selector.text}' doesn't match any server{qualifier}"
-            raise Ended(INVALID, problem, state=view.describe(), advice=advice)
+            raise Unmatched(selector.text, qualifier, state=view.describe(), advice=advice)
         return servers
 
     def skipping_ineffective_steps(self) -> AbstractContextManager[object]:
@@ -517,6 +516,15 @@ class Ended(ClusterError):
         self.reason = with_state(self.problem, state, advice)
         self.failed_check = failed_check
         super().__init__(self.reason)
+
+
+class Unmatched(Ended):
+    """Raised when a selector matches no server. `qualifier` is the step's own filter, such as " that is up"."""
+
+    def __init__(self, selector: str, qualifier: str, *, state: str, advice: str) -> None:
+        super().__init__(INVALID, f"'{selector}' doesn't match any server{qualifier}", state=state, advice=advice)
+        self.selector = selector
+        self.qualifier = qualifier
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,6 +6,7 @@ from raftsim.faults.partition_shapes import links_around
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import link_faults
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.state_dir import cluster_dir
 from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
 from tests.cli.terminal import run
@@ -52,3 +53,21 @@ def test_record_captures_link_disk_and_clock_faults(tmp_path, monkeypatch):
         assert part in text
     ended = run("run", "-seed=1", str(path))
     assert ended.code == 0, ended.out + ended.err
+
+
+def test_repair_clears_the_faults_of_other_commands_and_starts_only_members(tmp_path, monkeypatch):
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
+    cluster = LocalCluster.create(cluster_dir("default"), ClusterSpec(faults=True, http_port=0, rpc_port=0), tied=True)
+    try:
+        cluster.start()
+        assert cluster.await_leader(60)
+        with closing(LiveInteractiveSteps(cluster)) as steps:
+            steps.do({"remove": "n3", "retry": "60s"}).result()
+            steps.do({"hold": {"kind": "timeout-now"}}).result()
+            assert run("cluster", "node", "slow", "n2", "-apply=2s").code == 0
+            assert steps.do({"repair": "all"}).result() == "cleared all faults"
+            assert (faults_in_effect(cluster), steps.holds) == ([], {})
+            cluster.stop()
+            assert steps.do({"repair": "all"}).result() == "restarted n1 and n2"
+    finally:
+        cluster.destroy()

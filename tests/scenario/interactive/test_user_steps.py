@@ -171,3 +171,62 @@ def test_full_recording_is_still_a_valid_scenario(runner: InteractiveSteps, targ
         runner.do({"resume": leader})
     assert FULL in runner.script
     assert len(parse(runner.script, "long").steps) > 100
+
+
+@pytest.mark.parametrize(
+    ("step", "why"),
+    [
+        ({"operator": {"put": "/v1/var/a", "send": {"Items": {"b": "c"}}}}, "no leader, so nothing was written"),
+        ({"operator": {"get": "/v1/var/a"}}, "no leader, so nothing was read"),
+        ({"crash": "leader"}, "no leader, so no server was killed"),
+        ({"remove": "n1"}, "no leader, so no server was removed"),
+        ({"pause": "n1"}, "needs a server that is up, and n1 isn't one"),
+    ],
+)
+def test_action_without_a_server_says_why(runner, step, why):
+    runner.do({"crash": "all"})
+    with pytest.raises(Refused, match=why):
+        runner.do(step)
+
+
+def test_rollback_is_explained_in_full(runner, target):
+    runner.do(WRITE)
+    target.wait(lambda: False, 1)
+    first, second = (name for name in target.names if name != target.leader())
+    runner.do({"disk": {"node": first, "stall": "forever"}})
+    with pytest.raises(Refused, match="rolled back") as refusal:
+        runner.do({"remove": second})
+    assert "..." not in str(refusal.value)
+
+
+def test_repair_clears_every_fault_and_leaves_a_removed_server_down(runner, target):
+    leader = str(target.leader())
+    removed, member = (name for name in target.names if name != leader)
+    for step in (
+        {"crash": removed},
+        {"remove": removed},
+        {"hold": {"to": member}},
+        {"clock": {"node": leader, "rate": 2}},
+        {"disk": {"node": member, "stall": "forever"}},
+        {"link": {"from": leader, "to": member, "loss": "50%"}},
+        {"pause": leader},
+        {"crash": member},
+    ):
+        runner.do(step)
+    assert runner.do({"repair": "all"}) == f"cleared all faults, and restarted {member}"
+    assert (runner.holds, target.is_up(removed)) == ({}, False)
+    assert runner.do({"repair": "all"}) == "nothing to heal or restart"
+    target.wait(lambda: False, 3)
+    assert "a majority committed it" in runner.do({"operator": {**WRITE["operator"], "node": leader}})
+    assert {"restart": member} in read(runner.script)["steps"]
+    assert {"deliver": "m1"} in read(runner.script)["steps"]
+
+
+def test_recovery_brings_back_every_voter(runner, target):
+    runner.do(WRITE)
+    target.wait(lambda: False, 1)
+    for step in ({"wipe": "n2"}, {"wipe": "n3"}, {"repair": "all"}, {"recover": "n1"}):
+        runner.do(step)
+    runner.do({"crash": "n1"})
+    target.wait(lambda: False, 3)
+    assert runner.do(READ) == "read app/db (user=alice) through n2"
