@@ -1,13 +1,15 @@
 """Extract the cluster's configuration history from a trace."""
 
+from collections.abc import Mapping
 from dataclasses import replace
+from typing import Any
 
 from raftsim.report.report_model import ChangeResult, Configuration
 from raftsim.trace.event_json import compact
 from raftsim.trace.events import COMMIT, CONFIG
 from raftsim.trace.membership_changes import MembershipChanges, Milestone
 from raftsim.trace.record import Record
-from raftsim.trace.sentences import phrase, steps_text
+from raftsim.trace.sentences import phrase, printable, steps_text
 from raftsim.trace.server_names import Names
 
 Key = tuple[int, str]  # two leaders may write different configurations at the same index
@@ -53,12 +55,23 @@ class Configurations:
     def change_results(self, names: Names) -> tuple[ChangeResult, ...]:
         """Return how the membership changes ended. A request that's retried with the same result is listed once."""
         results: list[ChangeResult] = []
+        calls: dict[str, str] = {}  # the open requests, by what they ask for
         for milestone in self._changes.milestones:
             ending, text = _ending(milestone), milestone.sentence(names)
+            change = steps_text(milestone.values["steps"], names)
+            if milestone.kind == "request":
+                calls[change] = _removal_call(milestone.record.fields[1])
             if ending and not (results and results[-1].text == text):
-                label = f"{steps_text(milestone.values['steps'], names)}: {ending}"
-                results.append(ChangeResult(milestone.record.time, label, text))
+                results.append(ChangeResult(milestone.record.time, f"{change}: {ending}", text, calls.pop(change, "")))
         return tuple(results)
+
+
+def _removal_call(request: Mapping[str, Any]) -> str:
+    """Return the operator API call that a recorded request corresponds to, or "" unless it removes a peer."""
+    if request["type"] != "RemovePeer":
+        return ""
+    key = "id" if isinstance(request.get("id"), str) else "address"
+    return printable(f"DELETE /v1/operator/raft/peer?{key}={request[key]}")
 
 
 def _ending(milestone: Milestone) -> str:

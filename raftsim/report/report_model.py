@@ -227,6 +227,7 @@ class ChangeResult:
     time_s: float
     label: str
     text: str
+    api_call: str = ""  # the operator's request, if it removed a peer
 
 
 @dataclass(frozen=True, slots=True)

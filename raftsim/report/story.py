@@ -81,7 +81,8 @@ def _changes(trace: Trace) -> Iterator[_Weighted]:
     """Describe the membership changes. The last few outrank any fault, and the rest only fill free space."""
     for position, result in enumerate(trace.change_results):
         is_recent = position >= len(trace.change_results) - MAX_SENTENCES // 2
-        yield trace.end_s if is_recent else 0.0, OutputLine(result.time_s, f"{result.text}.")
+        request = f" The request was {result.api_call}." if result.api_call else ""
+        yield trace.end_s if is_recent else 0.0, OutputLine(result.time_s, f"{result.text}.{request}")
 
 
 def _violations(trace: Trace) -> Iterator[_Weighted]:

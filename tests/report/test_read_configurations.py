@@ -27,5 +27,16 @@ def test_membership_changes(ending: str, entries: list[str], results: list[str])
     assert [configuration.change for configuration in trace.configurations] == ["", *entries]
     assert [result.label for result in trace.change_results] == results
     for result in trace.change_results:
-        assert f"{result.text}." in [line.text for line in story(trace)[0]]
+        assert any(line.text.startswith(f"{result.text}.") for line in story(trace)[0])
         assert result.label in str(timeline(run.facts, trace, 0.0, trace.end_s))
+
+
+def test_summary_shows_the_request_that_removed_a_peer() -> None:
+    trace = runs.trace(runs.from_text(membership_runs.steps("committed"), seed=1))
+    (line,) = (line.text for line in story(trace)[0] if "remove n1" in line.text)
+    assert line.endswith("The request was DELETE /v1/operator/raft/peer?id=127.0.0.1:4647.")
+
+
+def test_report_counts_the_events_that_its_player_shows() -> None:
+    run = runs.from_text(membership_runs.steps("committed"), seed=1)
+    assert f" {runs.trace(run).events:,} events" in run.facts.summary

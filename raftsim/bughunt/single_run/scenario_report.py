@@ -53,6 +53,8 @@ def _build_report(scenario: Scenario, report: Report, options: RunOptions, lines
         figures=report.figures,
     )
     recorded_clients = with_write_stall(clients(report.histories, report.history_result, trace.end_s), report.figures)
+    # The player counts the trace's events, and the simulator records several of those for each of its own.
+    facts = replace(facts, summary=statistics(replace(report, events=trace.events)))
     recorded = recording(options.trace)
     if recorded is not None and is_lecture(scenario):
         recorded = replace(recorded, lecture=titles.title(scenario))

@@ -6,7 +6,7 @@ from typing import Final
 from raftsim.base.phrases import plain_duration
 from raftsim.trace.timeline.figures import Figures, Outage
 
-_MIN_STALL_S: Final = 0.01  # shortest wait to report, since anything shorter is normal write latency
+_MIN_STALL_S: Final = 0.01  # shortest wait to call a stall, since anything shorter is normal write latency
 _MIN_ERROR_S: Final = 0.0005  # smallest error to report for one outage
 
 DurationText = Callable[[float], str]
@@ -21,6 +21,10 @@ def summary(figures: Figures, duration_text: DurationText = plain_duration) -> s
     if stall and stall.length_s > shortest_s:
         suffix = "" if stall.ended else ", until the end of the run"
         text += f"; writes stalled for {duration_text(stall.length_s)}{suffix}"
+    elif stall:  # A sweep offers to replay even this.
+        longest = duration_text(stall.length_s)
+        is_shorter = stall.length_s < (figures.no_leader_s or 0.0)
+        text += f"; no write waited that long (at most {longest})" if is_shorter else f"; writes took up to {longest}"
     return f"{text}."
 
 

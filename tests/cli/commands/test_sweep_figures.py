@@ -76,3 +76,10 @@ def test_seeds_without_a_figure_are_not_counted_as_zero(sweep):
     figures = sweep("steps: [run: 600ms]", "-seeds=0..19", "-json")
     assert figures["write_stall"] is None
     assert 0 < figures["no_leader"]["unmeasured"] == 20 - figures["no_leader"]["measured"] < 20
+
+
+def test_replay_prints_a_short_write_stall(sweep, capsys):
+    out = sweep(FAILOVER, "-seeds=0..2")
+    worst, command = re.search(r"write stall .*worst (\d.*)\n(?: .*\n)*? +Replay the worst: raftsim (.*)", out).groups()
+    main(shlex.split(command))
+    assert re.search(f"write.* {re.escape(worst)}", capsys.readouterr().out)
