@@ -18,6 +18,14 @@ from raftsim.local_cluster.disks import Disks
 from raftsim.local_cluster.recovery_journal import Journal
 from raftsim.ops.recovery.attempt import Recovered
 from raftsim.ops.recovery.plan import RecoveryPlan
+from raftsim.ops.recovery.questions import (
+    LOG_COLUMNS,
+    Question,
+    abandon_question,
+    compare_logs,
+    loss_question,
+    wipe_question,
+)
 from raftsim.ops.recovery.steps import Action, Step, peers_path, sole_peer
 from raftsim.ops.why.commands import api_command
 
@@ -61,41 +69,21 @@ class RecoveryDialog:
         announce(f"Continue the interrupted recovery from {journal.survivor}, until the members are {members}")
 
     def confirm_loss(self, plan: RecoveryPlan, disks: Disks) -> None:
-        survivor = plan.survivor
         if self._has_shown_loss:
             announce("A log changed before the servers stopped. If you cancel now, they stay stopped")
         self._has_shown_loss = True
-        announce(f"Restarts can't restore the quorum without the data of {listed(plan.lost)}. Compare the logs")
-        rows = [_log_row(name, plan, disks) for name in self._cluster.nodes]
-        print(fitted_table(rows, headings=[["Name", "Last term", "Last index", "Data"]], empty="-"))
-        for name, error in disks.errors.items():
-            show(f"{name}: {error}")
-        announce("A forced recovery may lose acknowledged writes", style=Style.WARNING)
-        show(
-            f"It keeps {survivor.name}'s log up to index {survivor.last_index}, including writes that were never "
-            f"acknowledged. Any later write that only {listed(plan.lost)} stored is lost, and a lock that it "
-            "acquired can get a second holder."
-        )
-        if plan.outdated:
-            show(f"Writes to the earlier history on {listed(plan.outdated)} remain only in the backup.")
-        if survivor.id not in survivor.config.voters:
-            show(f"{survivor.name} isn't a voter now, but it becomes one.")
-        for server in plan.external:
-            show(
-                f"The member at {server.address} isn't a local server. Its log is unknown, and it won't be added back."
-            )
-        self._confirm(f"Recover from {survivor.name}?")
+        logs = compare_logs(self._cluster.nodes, plan, disks)
+        announce(f"{logs.title}. Compare the logs")
+        print(fitted_table(logs.rows, headings=[list(LOG_COLUMNS)], empty="-"))
+        for error in logs.errors:
+            show(error)
+        self._confirm(loss_question(plan))
 
     def confirm_abandon(self, plan: RecoveryPlan) -> None:
-        old, survivor = listed(plan.outdated), plan.survivor.name
-        announce(f"The cluster from before {survivor}'s recovery still has a quorum on {old}", style=Style.WARNING)
-        show(f"Clients will no longer see the writes that only the old cluster has. Its data stays on {old}.")
-        self._confirm(f"Continue with {survivor}'s cluster, without {old}?")
+        self._confirm(abandon_question(plan))
 
     def confirm_wipe(self, names: Sequence[str]) -> None:
-        message = f"The old cluster has a quorum on {listed(names)} again. Its later writes will only be in the backup"
-        announce(message, style=Style.WARNING)
-        self._confirm(f"Back up and wipe {listed(names)}?")
+        self._confirm(wipe_question(names))
 
     def show_result(self, result: Recovered) -> None:
         cluster, votes = self._cluster, result.quorum.votes
@@ -113,13 +101,16 @@ class RecoveryDialog:
         for name in result.outdated:
             show(f"Warning: {name} stays down, because its data is from before a forced recovery.", stream=sys.stderr)
 
-    def _confirm(self, question: str) -> None:
+    def _confirm(self, question: Question) -> None:
+        announce(question.warning, style=Style.WARNING)
+        for consequence in question.consequences:
+            show(consequence)
         if not self._asks:
             return
         if not is_terminal(sys.stdin):
             command = cluster_command(self._cluster.directory, "recover", "-yes")
             raise Failure(f"This step needs your confirmation. To accept the loss, run '{command}'")
-        print(f"{question} [y/N] ", end="", file=sys.stderr, flush=True)
+        print(f"{question.prompt} [y/N] ", end="", file=sys.stderr, flush=True)
         if sys.stdin.readline().strip().lower() not in ("y", "yes"):
             raise Failure("Canceled before discarding any data")
 
@@ -146,14 +137,3 @@ class RecoveryDialog:
             case Action.PROMOTE:
                 return [f"raftsim operator raft promote-peer -wait -peer-id={node.plan.id}"]
         return [cluster_command(directory, f"node {_NODE_VERBS[step.action]}", step.server)]
-
-
-def _log_row(name: str, plan: RecoveryPlan, disks: Disks) -> list[str]:
-    log = next((log for log in disks.logs if log.name == name), None)
-    if log is None:
-        return [name, "", "", "unreadable" if name in disks.errors else "none"]
-    if name in plan.outdated:
-        verdict = "from an earlier history"
-    else:
-        verdict = "most up to date" if log.end == plan.survivor.end else "behind"
-    return [name, str(log.last_term), str(log.last_index), verdict]
