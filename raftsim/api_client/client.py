@@ -23,6 +23,8 @@ from urllib.parse import quote, unquote, urlencode
 from raftsim.api_client.basic_auth import auth_header, split_login
 from raftsim.api_client.connection import Connection, body_chunks
 from raftsim.api_client.deadline import Deadline
+from raftsim.api_client.errors import ApiError as ApiError  # noqa: PLC0414 - it's part of the client's interface
+from raftsim.api_client.errors import Unreachable as Unreachable  # noqa: PLC0414
 from raftsim.api_client.server_address import parse_address
 from raftsim.api_client.tls_options import TlsOptions, explain_tls_error
 from raftsim.base.errors import Failure, NoServer
@@ -54,25 +56,6 @@ _HINTS = {  # keyed by the error text from Nomad or Go's HTTP server
         "the server uses TLS, so its address must start with https://. For details, run:\n    raftsim guide turn-on-tls"
     ),
 }
-
-
-class ApiError(Exception):
-    """Raised when a request fails. `status` and `body` come from the response, or are 0 and "" if there was none."""
-
-    def __init__(self, message: str, *, status: int = 0, body: str = "", hint: str = "") -> None:
-        super().__init__(message)
-        self.status = status
-        self.body = body
-        self.hint = hint
-
-
-class Unreachable(ApiError):
-    """Raised when no server responds at `address`."""
-
-    def __init__(self, message: str, address: str, *, hint: str = "", timed_out: bool = False) -> None:
-        super().__init__(message, hint=hint)
-        self.timed_out = timed_out
-        self.address = address
 
 
 class Response(NamedTuple):

@@ -1,21 +1,20 @@
 """Summarize the logs on the servers' disks. Unlike a status, this also works for a server that's down."""
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
-from raftsim.agent.stored_state import stored_identity
 from raftsim.base.phrases import listed
 from raftsim.local_cluster.electability import Elector, electable
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.raft.config import Config
-from raftsim.raft.log import EntryId, Log
+from raftsim.raft.log import EntryId, Log, Restored
 from raftsim.server.history import History, Recovery
 from raftsim.server.last_write import last_write
 from raftsim.server.raft_status import quorums
 from raftsim.server.storage.errors import DataLost, StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem
-from raftsim.server.storage.inspection import inspect
+from raftsim.server.storage.inspection import inspect, latest_config
 from raftsim.server.storage.layout import IDENTITY_FILE, WAL, check_links
 from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import segment_numbers
@@ -75,6 +74,8 @@ def read_stored_log(
     name: str, server_dir: Path, files: FileSystem = OS_FILES, segment_bytes: int = SEGMENT_BYTES
 ) -> StoredLog | None:
     """Return None if the server has no data. Raises DataLost, or another StorageError if it can't be read."""
+    from raftsim.agent.stored_state import stored_identity  # noqa: PLC0415 - a browser can't import it
+
     wal = server_dir / "raft" / WAL
     with as_storage_error(str(server_dir)):
         check_links(server_dir, files)
@@ -88,19 +89,24 @@ def read_stored_log(
     data = inspect(server_dir, files, segment_bytes)
     if data.identity is None:
         raise StorageError(f"{wal.parent}: {IDENTITY_FILE} is missing")
-    last = Position.after(data.restored)
-    incarnation = 0 if data.restored.hard.founder else data.identity.incarnation
-    log = Log(data.restored.entries, data.restored.base_index, data.restored.base_term)
+    identity = data.identity
+    restored = replace(data.restored, incarnation=identity.incarnation)
+    return stored_log(name, identity.server_id, restored, identity.known_history, identity.recovery)
+
+
+def stored_log(name: str, id: str, restored: Restored, history: History, recovery: Recovery | None) -> StoredLog:
+    last = Position.after(restored)
+    log = Log(restored.entries, restored.base_index, restored.base_term)
     write = last_write(log, log.last_index)
     return StoredLog(
         name=name,
-        id=data.identity.server_id,
-        incarnation=incarnation,
-        history=data.identity.known_history,
+        id=id,
+        incarnation=0 if restored.hard.founder else restored.incarnation,
+        history=history,
         last_term=last.term,
         last_index=last.index,
-        config=data.latest_config,
-        base_index=data.restored.base_index,
+        config=latest_config(restored),
+        base_index=restored.base_index,
         last_write=(write["term"], write["index"]),
-        recovery=data.identity.recovery,
+        recovery=recovery,
     )

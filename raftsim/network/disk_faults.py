@@ -10,6 +10,7 @@ from threading import Condition
 
 from raftsim.server.faults.delays import Delay
 from raftsim.server.faults.file_faults import FileFaults
+from raftsim.server.storage import disk_probe
 from raftsim.server.storage.files import Directory, File
 from raftsim.server.storage.layout import SNAPSHOTS
 
@@ -67,11 +68,15 @@ class DiskFaults(FileFaults):
             self.effect_count["fill"] += int(taken < count)
             return taken
 
+    def fits(self, count: int) -> bool:
+        return count <= self._free_bytes
+
     def sync_took(self, seconds: float) -> None:
-        """Sleep long enough to stretch a sync that took `seconds` to its minimum duration."""
-        if self.sync is not None:
+        """Stretch a sync that took `seconds` to its minimum duration, unless that changes in the meantime."""
+        if (delay := self.sync) is not None:
             self.effect_count["slow"] += int(self.slow)
-            time.sleep(max(0.0, self.sync.draw(self._rng) - seconds))
+            with self._changed:
+                self._changed.wait_for(lambda: self.sync != delay, max(0.0, delay.draw(self._rng) - seconds))
 
     def delay_save(self) -> None:
         if self.save is not None:
@@ -118,7 +123,8 @@ class _Directory:
         path = f"{self.path}/{name}"
         for operation in ("create", "write"):
             self._faults.begin(operation, path)
-        if self._faults.take(size) < size:
+        # A probe replaces its last file, so watching a disk doesn't fill it.
+        if not (self._faults.fits(size) if name == disk_probe.FILE else self._faults.take(size) == size):
             raise _full(path)
         return _File(self._directory.create(name, size), path, self._faults)
 

@@ -2,7 +2,8 @@
 
 There are three threads. The first writes the log using group commit, so all writes that arrive during a sync share the
 next sync. The second saves this server's snapshots. The third reads snapshots for followers and deletes old segments.
-As a result, snapshot work never delays a sync, and a long save never delays a follower.
+As a result, snapshot work never delays a sync, and a long save never delays a follower. A fourth thread starts
+with the first probe, so that probing a slow disk doesn't delay the log.
 
 Errors are fail-stop: the server halts, because the disk's contents are unknown (B36). But a snapshot is skipped if
 there's no space for it. Otherwise, servers with identical disks would all halt at the same entry. The peers' protocols
@@ -12,16 +13,19 @@ aren't essential either, so storing them is retried.
 import asyncio
 import logging
 from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import partial
 from typing import Final, Protocol
 
 from raftsim.machine.user_errors import MachineError
-from raftsim.network.worker_thread import NewWorker, Worker
+from raftsim.network.worker_thread import JobQueue, NewWorker, Worker
 from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.output import ChunkRequest, StoredChunk, Write
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import NoSpace
 
 SNAPSHOT_THREAD: Final = "snapshot"
+_PROBE_STOP_S: Final = 0.2
 
 logger: Final = logging.getLogger("raftsim.server")
 
@@ -32,6 +36,7 @@ class Completions(Protocol):
     def synced(self, seq: int) -> None: ...
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None: ...
     def chunk_read(self, request: ChunkRequest, chunk: StoredChunk | None) -> None: ...
+    def disk_probed(self, error: str) -> None: ...
 
 
 class _Stopped(Exception):
@@ -55,6 +60,8 @@ class DiskThreads:
         self._writer = new_worker("disk", self._write, on_failure)
         self._saver = new_worker(SNAPSHOT_THREAD, _do_each, on_failure)
         self._reader = new_worker("chunk", _do_each, on_failure)
+        self._new_prober = partial(new_worker, "probe", _do_each, on_failure)
+        self._prober: JobQueue[Callable[[], None]] | None = None
 
     def start(self) -> None:
         """Start the threads."""
@@ -66,6 +73,9 @@ class DiskThreads:
         self._stopping = True
         for worker in (self._writer, self._saver, self._reader):
             await worker.stop()
+        if self._prober is not None:
+            with suppress(TimeoutError):  # A probe's result no longer matters, so a slow one mustn't delay the exit.
+                await asyncio.wait_for(self._prober.stop(), _PROBE_STOP_S)
 
     def store_peer_protocols(self, protocols: dict[str, int]) -> None:
         """Store the peers' protocols in the background, if they've changed."""
@@ -86,6 +96,12 @@ class DiskThreads:
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
         yield from self._data.load_snapshot(meta)
+
+    def probe(self) -> None:
+        if self._prober is None:
+            self._prober = self._new_prober()
+            self._prober.start()
+        self._prober.put(self._probe)
 
     def compact(self, index: int) -> None:
         self._reader.put(lambda: self._data.compact(index))
@@ -108,6 +124,11 @@ class DiskThreads:
             saved = None
             logger.error("no space for a snapshot, so the log will keep growing: %s", error)
         self._loop.call_soon_threadsafe(self._node.snapshot_saved, saved)
+
+    def _probe(self) -> None:
+        error = self._data.probe()
+        if not self._stopping:
+            self._loop.call_soon_threadsafe(self._node.disk_probed, error)
 
     def _store_peer_protocols(self, protocols: dict[str, int]) -> None:
         if not self._data.store_peer_protocols(protocols):

@@ -37,7 +37,7 @@ from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.server.failure_detector import SILENCE_S
 from raftsim.server.history import History
-from raftsim.server.peer_messages import PeerInfo, PeerMessage, is_urgent
+from raftsim.server.peer_messages import CommitProbe, PeerInfo, PeerMessage, is_urgent
 from raftsim.server.ports import Observer
 from raftsim.server.requests import TOO_LARGE, UNKNOWN, Outcome, RelayReply
 from raftsim.trace.events import DELIVER
@@ -361,7 +361,7 @@ class TcpNetwork:
                 self.found(reached, error.hello.process)
 
     def _deliver_to_node(self, message: PeerMessage) -> None:
-        if self._observer is not None:
+        if self._observer is not None and type(message) is not CommitProbe:  # Probes would crowd out the protocol.
             self._observer(DELIVER, message)
         assert self._node is not None
         self._node.receive(message)

@@ -246,6 +246,7 @@ class Survey:
     processes: tuple[LocalProcess, ...] = ()
     faults: tuple[InjectedFault, ...] = ()  # in a local cluster
     client_flags: tuple[str, ...] = ()  # the options that other commands also need to reach these servers
+    keep: str = ""  # the name of a server whose history the user has chosen to keep
 
 
 def host_in(address: str) -> str:

@@ -4,12 +4,15 @@ import time
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Any, ClassVar, Final
+from typing import TYPE_CHECKING, Any, ClassVar, Final
 
-from raftsim.api_client.client import ApiError, Client, Response
+from raftsim.api_client.errors import ApiError
 from raftsim.http.go_values import parse_duration
 from raftsim.products.observation import Observation
 from raftsim.products.registry import load
+
+if TYPE_CHECKING:  # A browser diagnoses its simulated cluster, but can't import the client.
+    from raftsim.api_client.client import Client, Response
 
 REQUEST_TIMEOUT_S: Final = 2.5  # a working server responds sooner; without a leader, Nomad responds after 5 s
 MAX_MEMBERS: Final = 100  # the most servers to read from one response

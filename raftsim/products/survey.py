@@ -2,7 +2,7 @@
 
 import threading
 import time
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 from functools import partial
 from http.client import HTTPException
@@ -42,6 +42,7 @@ class Surveyor:
         # These haven't identified themselves as the product that the token is for.
         self._unconfirmed = set(servers.clients[1:] if servers.is_first_confirmed else servers.clients)
         self._product = product
+        self.paused: Collection[str] = ()  # API and Raft addresses at which a request would only time out
         self._started = time.monotonic()
         self._lock = threading.Lock()
 
@@ -85,7 +86,9 @@ class Surveyor:
             tasks.start(("probe", raft_address), partial(probe_and_locate, raft_address))
 
         def probe_and_locate(raft_address: str) -> None:
-            port_states[raft_address] = ports.probe_port(raft_address)
+            port_states[raft_address] = (
+                Reachability.SILENT if raft_address in self.paused else ports.probe_port(raft_address)
+            )
             if port_states[raft_address] is Reachability.OK and raft_address not in self._located:
                 api_address = self.observer.locate_api(raft_address)
                 if api_address:
@@ -124,6 +127,8 @@ class Surveyor:
     def _observe(self, client: Client, source: Source) -> Observation:
         at_s = self.elapsed_s
         failed = partial(Observation, address=client.address)
+        if client.address in self.paused:
+            return failed(source=source, at_s=at_s, reach=Reachability.SILENT, error=f"{client.address} is paused")
         try:
             may_get_token = self._confirm_product(client)
             session = ServerSession(client, self._token, given=source is Source.GIVEN, known=self._known)

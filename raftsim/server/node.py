@@ -34,6 +34,7 @@ from raftsim.raft.settings import Settings
 from raftsim.server import requests
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.catch_up import CatchUp
+from raftsim.server.commit_probes import CommitProbes
 from raftsim.server.compaction import Compaction
 from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.fresh_indexes import FreshIndexes
@@ -49,7 +50,7 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.node_view import NodeView
 from raftsim.server.operator_restore import RestoreBuffer
 from raftsim.server.peer_links import PeerLinks
-from raftsim.server.peer_messages import MemberInfo, PeerInfo, PeerMessage, Ping
+from raftsim.server.peer_messages import CommitProbe, MemberInfo, PeerInfo, PeerMessage, Ping
 from raftsim.server.pending_requests import PendingRequests
 from raftsim.server.ports import Clock, Disk, Network, Observer
 from raftsim.server.reachability import Reachability
@@ -141,6 +142,7 @@ class Node:
         )
         self.standing = Standing(raft, clock, node_settings.dead_after_s)
         self.reachability = Reachability(info, raft, network, detector, self.standing)
+        self.commit_probes = CommitProbes(info, raft, detector.roster, network, disk)
         config = self.layers.autopilot
         self.records = MemberRecords(raft, config, clock, detector, self.reachability, node_settings.dead_after_s)
 
@@ -165,7 +167,7 @@ class Node:
         """Handle a message from a peer. Raises ProtocolViolation if a correct peer would never send it."""
         now = self.clock.now()
         self.failure_detector.heard[message.src] = now
-        if isinstance(message, (Relay, RelayReply, MemberInfo, Ping)):
+        if isinstance(message, (Relay, RelayReply, MemberInfo, Ping, CommitProbe)):
             self._receive_for_server(message)
             return
         self.raft.receive(message, now)
@@ -181,7 +183,7 @@ class Node:
             self.router.handed_over(message.term - 1)
         self._turn_if_due()
 
-    def _receive_for_server(self, message: Relay | RelayReply | MemberInfo | Ping) -> None:
+    def _receive_for_server(self, message: Relay | RelayReply | MemberInfo | Ping | CommitProbe) -> None:
         if isinstance(message, MemberInfo):
             self.failure_detector.roster.merge(message.known)
         elif isinstance(message, Relay):
@@ -193,6 +195,8 @@ class Node:
             else:
                 self.router.receive_reply(message)
             self.clock.schedule_turn()
+        elif isinstance(message, CommitProbe):
+            self.commit_probes.receive(message, self.clock.now())
         elif message.probe is not None:
             self.reachability.receive(message.src, message.probe, self.clock.now())
             self._turn_if_due()
@@ -271,6 +275,10 @@ class Node:
         """Pass on a snapshot chunk that was read for a follower. `chunk` is None if the snapshot has been deleted."""
         self.raft.chunk(request, chunk, self.clock.now())
         self.clock.schedule_turn()
+
+    def disk_probed(self, error: str) -> None:
+        """Record the result of `Disk.probe`."""
+        self.commit_probes.disk_probed(error, self.clock.now())
 
     def ping(self) -> None:
         """Ping the peers. Call this every PING_INTERVAL_S (see failure_detector.py)."""
@@ -498,7 +506,10 @@ class Node:
         )
 
     def _read_status(self, request: requests.ReadStatus) -> Outcome:
-        return request.ok(self.view.status())
+        status = self.view.status()
+        if request.probe:
+            self.commit_probes.ask(self.clock.now())
+        return request.ok(status)
 
     def _force_leave(self, request: requests.ForceLeave) -> Outcome:
         return self.failure_detector.force_leave(request, self.clock.now())

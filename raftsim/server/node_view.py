@@ -16,6 +16,7 @@ from raftsim.raft.raft import Raft
 from raftsim.server.acl_replay import AclReplay
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.catch_up import CatchUp
+from raftsim.server.commit_probes import CommitProbes
 from raftsim.server.compaction import Compaction
 from raftsim.server.discovery import Discovery, describe_found_servers, describe_unresolved
 from raftsim.server.failure_detector import FailureDetector, KnownServer
@@ -200,6 +201,8 @@ class NodeView:
             why["transfers"] = transfers
         if self.disk_problem is not None and (slow_disk := self.disk_problem()):
             why["slow_disk"] = slow_disk
+        if probes := node.commit_probes.view(now):
+            why["probes"] = probes
         if node.layers.boundary is not None and node.layers.boundary.snapshot_error:
             why["snapshot_error"] = node.layers.boundary.snapshot_error
         if removed := removals(node.raft.config):
@@ -254,6 +257,7 @@ class NodeParts(Protocol):
     failure_detector: FailureDetector
     catch_up: CatchUp
     fresh_indexes: FreshIndexes
+    commit_probes: CommitProbes
     compaction: Compaction
     autopilot: Autopilot
     duties: LeaderDuties

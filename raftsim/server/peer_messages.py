@@ -53,6 +53,18 @@ class Ping:
 
 
 @dataclass(frozen=True, slots=True)
+class CommitProbe:
+    """A message of commit_probes.py, which defines the kinds. Only a sync's result has `sync_s` and `error`."""
+
+    src: str
+    dst: str
+    kind: str
+    round: float = 0.0
+    sync_s: float = 0.0
+    error: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class PeerInfo:
     """A server's description of itself, sent when a link opens.
 
@@ -99,7 +111,7 @@ class MemberInfo:
     known: tuple[Known, ...]
 
 
-PeerMessage = Message | Relay | RelayReply | Ping | MemberInfo
+PeerMessage = Message | Relay | RelayReply | Ping | CommitProbe | MemberInfo
 
 
 def is_urgent(message: object) -> bool:

@@ -35,6 +35,12 @@ class Disk(Protocol):
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
         """Return the state stored in the durable snapshot `meta`."""
 
+    def probe(self) -> None:
+        """Write and sync a scratch file next to the log, then call `Node.disk_probed(error)`, with "" on success.
+
+        This neither delays writes nor stops the server. The node runs only one probe at a time.
+        """
+
     def compact(self, index: int) -> None:
         """Release the log up to `index`. Files that contain no later entries may be deleted."""
 

@@ -123,9 +123,13 @@ class ReadIndex(Returns[int]):
 
 @dataclass(slots=True)
 class ReadStatus(Returns[ServerStatus]):
-    """Read this server's status, or the leader's if `leader` is set."""
+    """Read this server's status, or the leader's if `leader` is set.
+
+    With `probe`, this server then starts a round of commit probes, whose results appear in the leader's later statuses.
+    """
 
     leader: bool = False
+    probe: bool = False
 
 
 @dataclass(slots=True)

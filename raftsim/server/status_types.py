@@ -91,6 +91,26 @@ class SlowDiskStatus(TypedDict):
     stuck: bool
 
 
+class ProbeResult(TypedDict):
+    """What the leader's commit probes show about one member."""
+
+    id: str
+    lost: int | None  # the probes of the last burst that weren't echoed in time, or None until a burst is over
+    age_s: float | None  # since the start of the last round whose sync finished, or None if there's none
+    sync_s: float  # the duration of that sync
+    error: str  # why that sync failed, or "" if it succeeded
+    waiting_s: float  # how long the leader has waited for the next sync
+
+
+class ProbeStatus(TypedDict):
+    """The results of the leader's commit probes (commit_probes.py)."""
+
+    limit_s: float  # a longer sync is too slow for the election timeout
+    burst: int  # probes per follower and round
+    too_old: list[str]  # members whose release can't answer probes
+    servers: list[ProbeResult]
+
+
 class TransferStatus(TypedDict):
     """The leader's transfer to a follower that is catching up."""
 
@@ -139,6 +159,7 @@ class WhyStatus(RaftReasons):
     lookups: NotRequired[list[LookupProblem]]  # omitted if there are none
     transfers: NotRequired[list[TransferStatus]]  # omitted if there are none
     slow_disk: NotRequired[SlowDiskStatus]  # omitted unless the disk is slow
+    probes: NotRequired[ProbeStatus]  # only on a leader that was recently asked to probe
     snapshot_error: NotRequired[str]  # why a custom state machine's last snapshot failed; omitted if it didn't
     removed: NotRequired[dict[str, str]]  # the cause of each former member's removal; omitted if there are none
     votes: NotRequired[VotesStatus]  # omitted if this server has a leader or no cluster

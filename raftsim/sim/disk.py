@@ -8,6 +8,7 @@ Like a live disk, a simulated disk is fail-stop. After a failure, it reports the
 more until the server restarts.
 """
 
+import errno
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -26,7 +27,7 @@ from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.disk_content import InFlightWork, Store
 from raftsim.sim.keyed_random import KeyedRandom
 from raftsim.sim.record_store import RecordStore
-from raftsim.sim.simulated_files import PowerCut
+from raftsim.sim.simulated_files import ENDLESS, PowerCut
 from raftsim.sim.virtual_time import Timeline
 
 Form = Literal["records", "bytes"]
@@ -62,7 +63,7 @@ class DiskModel:
 class Owner(Protocol):
     """The server that owns a disk.
 
-    The disk calls these methods when operations complete. The first three match the methods of `Node`.
+    The disk calls these methods when operations complete. The first four match the methods of `Node`.
     """
 
     name: str
@@ -72,6 +73,8 @@ class Owner(Protocol):
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None: ...
 
     def chunk_read(self, request: ChunkRequest, chunk: StoredChunk | None) -> None: ...
+
+    def disk_probed(self, error: str) -> None: ...
 
     def snapshot_durable(self, meta: SnapshotMeta, state: bytes) -> None:
         """Record that a snapshot is durable, whether it was taken locally or received from the leader."""
@@ -132,6 +135,27 @@ class SimDisk(Disk):
             return True
         return stored.hard.term > 0 or stored.snapshot is not None or len(stored.entries) > 1
 
+    @property
+    def write_error(self) -> str:
+        """The error that an injected fault would cause in the next write, or "" if there's none."""
+        return self.store.files.write_error() if isinstance(self.store, ByteStore) else ""
+
+    @property
+    def file_faults(self) -> list[tuple[str, str]]:
+        """The injected faults that make file operations fail, as keys and values of a `disk` step."""
+        if not isinstance(self.store, ByteStore):
+            return []
+        files = self.store.files
+        if errno.EROFS in files.failing.values():
+            faults = [("read_only", "")]
+        else:
+            faults = [("fail", operation) for operation in files.failing]
+        return faults if files.capacity == ENDLESS else [*faults, ("fill", "")]
+
+    @property
+    def is_stalled(self) -> bool:
+        return self._timeline.now < self._stalled_until
+
     def start(self) -> Restored:
         """Open the disk for a starting server. Raises StorageError if the contents are unusable, or PowerCut."""
         return self.store.start()
@@ -161,6 +185,9 @@ class SimDisk(Disk):
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
         return self.store.load(meta)
+
+    def probe(self) -> None:
+        self._schedule(self.model.sync_min_s, self.model.sync_max_s, self._end_probe)
 
     def compact(self, index: int) -> None:
         self._attempt(lambda: self.store.compact(index, self._last_seq))
@@ -248,6 +275,9 @@ class SimDisk(Disk):
             self._fail(str(error))
         else:
             self._owner.chunk_read(request, chunk)
+
+    def _end_probe(self) -> None:
+        self._owner.disk_probed(self.write_error)
 
     def _end_stall(self, _: None) -> None:
         if self._timeline.now >= self._stalled_until:

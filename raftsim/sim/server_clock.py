@@ -33,6 +33,10 @@ class SimClock(Clock):
             return self._timeline.now
         return self._skew.reading_at(self._timeline.now)
 
+    @property
+    def rate(self) -> float:
+        return (self._skew or TRUE_CLOCK).rate
+
     def wall_ns(self) -> int:
         return EPOCH_NS + round(self.now() * 1e9)
 

@@ -461,6 +461,13 @@ class SimFiles(FileFaults):
         """Return the maximum size that `inode` can grow to."""
         return self.capacity - self._used() + len(inode.cached)
 
+    def write_error(self) -> str:
+        """Return the error that writing and syncing a new file would cause, or "". This has no effect on the disk."""
+        numbers = [self.failing[operation] for operation in ("create", "write", "sync") if operation in self.failing]
+        if self.capacity - self._used() < PAGE:
+            numbers.append(errno.ENOSPC)
+        return os.strerror(numbers[0]) if numbers else ""
+
     @property
     def clean(self) -> bool:
         """Whether all data would survive power loss."""

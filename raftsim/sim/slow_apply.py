@@ -14,7 +14,7 @@ class SlowApply:
 
     def __init__(self, apply_s: float, observer: Callable[[str, object], None]) -> None:
         self.applied = 0
-        self._apply_s = apply_s
+        self.apply_s = apply_s
         self._observer = observer
         self._owed_s = 0.0
 
@@ -22,7 +22,7 @@ class SlowApply:
         """Forward a server event to the wrapped observer."""
         if kind == APPLY:
             self.applied += 1
-            self._owed_s += self._apply_s
+            self._owed_s += self.apply_s
         self._observer(kind, subject)
 
     def take_owed_s(self) -> float:

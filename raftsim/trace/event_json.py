@@ -14,6 +14,7 @@ PLAIN = (str, int, float, bool, type(None))
 # so that older traces remain readable and digests don't change.
 RECORDED_NAMES: Final[Mapping[str, str]] = {
     "AnnounceLeave": "Depart",
+    "CommitProbe": "Ping",
     "ContactServers": "Meet",
     "DiskLost": "MemoryLost",
     "FaultMix": "Weather",
@@ -36,6 +37,7 @@ RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "Ping": ("probe", "silent"),
     "PlannedChange": ("rule", "address"),
     "Query": ("data_only",),
+    "ReadStatus": ("probe",),
     "Restored": ("commit",),
     "Vote": ("incarnation",),
     "VoteReply": ("candidate_incarnation",),

@@ -11,7 +11,8 @@ from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.findings import Finding, Step
 from raftsim.ops.why.gaps import printed_notes
 from raftsim.ops.why.repair.plan import Repair
-from raftsim.ops.why.report import further_reasons, headline, remarks, reporting_status
+from raftsim.ops.why.report import further_reasons, remarks, reporting_status
+from raftsim.ops.why.verdict import headline
 
 _HEALTH_STYLES: Final = {Health.HEALTHY: Style.GOOD, Health.OUTAGE: Style.BAD}
 

@@ -36,7 +36,16 @@ from raftsim.raft.log import COMMAND, INCARNATIONS, Entry, SnapshotMeta
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server import requests
 from raftsim.server.history import History
-from raftsim.server.peer_messages import OLDEST_STORED_PROTOCOL, Known, MemberInfo, PeerInfo, PeerMessage, Ping, Probe
+from raftsim.server.peer_messages import (
+    OLDEST_STORED_PROTOCOL,
+    CommitProbe,
+    Known,
+    MemberInfo,
+    PeerInfo,
+    PeerMessage,
+    Ping,
+    Probe,
+)
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Outcome, Request
 from raftsim.server.roster import LEAVING, MAX_SEEN, PRUNED
 
@@ -143,7 +152,7 @@ REQUESTS: Final = Family[Request](
     Form(5, requests.ChangeMembership, CHANGES, TEXT),
     Form(6, requests.TransferLeadership, OPTIONAL_TEXT, OPTIONAL_TEXT),
     Form(7, requests.ReadIndex),
-    Form(8, requests.ReadStatus, FLAG),
+    Form(8, requests.ReadStatus, FLAG, unsent=("probe",)),
     Form(9, requests.RestoreStep, DATA),
     # 0.6.0 reads a fifth field of a Join as a flag.
     Form(10, requests.Join, ID, ADDRESS, TEXT, OPTIONAL_NUMBER),
@@ -208,6 +217,7 @@ MESSAGES: Final = Family[PeerMessage](
     Form(10, messages.IncarnationCheck, NUMBER, ID, ID, NUMBER, NUMBER, FLAG, FLAG),
     Form(11, Ping, ID, ID, _PROBE, _SILENT),
     Form(12, MemberInfo, ID, ID, KNOWN),
+    Form(13, CommitProbe, ID, ID, TEXT, SECONDS, SECONDS, TEXT),
 )
 
 _QUERY_PATH: Final = (4, 1)  # the position of `Query.query` in a Relay

@@ -27,8 +27,8 @@ from raftsim.ops.recovery.steps import (
     perform,
     require_cluster,
 )
-from raftsim.ops.why.local_disks import with_log
 from raftsim.ops.why.local_processes import local_process
+from raftsim.ops.why.stored_state import with_log
 from raftsim.server.membership_planner import REQUESTED
 from raftsim.server.storage.directory_lock import Lock
 from raftsim.server.storage.errors import StorageError, as_storage_error

@@ -25,6 +25,11 @@ class Case:
     faults: tuple[InjectedFault, ...] = ()
 
     @property
+    def is_halted(self) -> bool:
+        """Whether this is a local cluster whose servers are all down or paused."""
+        return bool(self.processes) and all(process.paused or not process.running for process in self.processes)
+
+    @property
     def working_address(self) -> str:
         """The API address of the leader or one of its followers, or "" if none of them responded."""
         working = [*self.cluster.in_state([State.LEADER]), *self.cluster.in_state([State.FOLLOWER])]

@@ -8,6 +8,7 @@ from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.ops.why.gossip_pool import find_strays
 from raftsim.ops.why.leadership import Claim, best_configuration, find_claim, time_without_claim
 from raftsim.ops.why.log_progress import LogProgress, measure_progress
+from raftsim.ops.why.probes import Readiness, readiness
 from raftsim.ops.why.reliability import Risk, find_risks
 from raftsim.ops.why.roster import Server, build_roster
 from raftsim.ops.why.server_state import CANNOT_VOTE, WORKING, Context, State, follower_report, is_caught_up, state_of
@@ -27,6 +28,7 @@ class ClusterState:
     servers: Sequence[Server]
     states: dict[str, State]  # by server key
     risks: dict[str, Risk]  # by server key, for the working members that have one
+    readiness: dict[str, Readiness]  # by server key, for the working members
     claim: Claim | None
     has_quorum: bool | None  # whether a leader has a quorum, or None if neither is proven
     progress: LogProgress
@@ -45,6 +47,9 @@ class ClusterState:
 
     def with_risk(self, risk: Risk) -> list[Server]:
         return [server for server in self.servers if self.risks.get(server.key) is risk]
+
+    def with_readiness(self, wanted: Collection[Readiness]) -> list[Server]:
+        return [server for server in self.servers if self.readiness.get(server.key) in wanted]
 
     @property
     def members(self) -> list[Server]:
@@ -138,6 +143,10 @@ def prove(
             if states[server.key] in _NEEDS_LEADER:
                 is_running = server.response or server.port is Reachability.OK or states[server.key] is State.LEADER
                 states[server.key] = State.LEADERLESS if is_running else State.UNKNOWN
+    commits = _commits(servers, states, context, observer, survey.faults) if has_quorum else None
+    if commits is not False and has_quorum:
+        commits = _confirm_with_probes(voters, states, context, commits=commits)
+    working = [server for server in servers if server.listed and states[server.key] in WORKING]
     return ClusterState(
         observations=observations,
         servers=servers,
@@ -146,7 +155,8 @@ def prove(
         claim=claim,
         has_quorum=has_quorum,
         progress=progress,
-        commits=_commits(servers, states, context, observer, survey.faults) if has_quorum else None,
+        commits=commits,
+        readiness={server.key: readiness(server, claim) for server in working},
         strays=find_strays(survey, observations, servers, trusts_ports=context.trusts_ports) if has_quorum else (),
         may_be_split=observer.uses_gossip and len(voters) == 1 and not any(seen.neighbors for seen in observations),
         leader_unreachable=leader_unreachable,
@@ -192,6 +202,26 @@ def _commits(
         if states[voter.key] in WORKING or (states[voter.key] not in CANNOT_VOTE and is_caught_up(voter, context))
     ]
     return True if not voters or 2 * len(ready) > len(voters) else None
+
+
+def _confirm_with_probes(
+    voters: Sequence[Server], states: dict[str, State], context: Context, *, commits: bool | None
+) -> bool | None:
+    """Return whether entries commit, given what the probes show. Unless one just did, a quorum must be ready."""
+    probed = {voter.key: readiness(voter, context.claim) for voter in voters}
+    if context.progress.just_committed or set(probed.values()) <= {Readiness.UNCHECKED}:
+        return commits
+
+    def is_quorum(keys: Collection[str]) -> bool:
+        leaders = {voter.key for voter in voters if states[voter.key] is State.LEADER}  # It waits for its own disk.
+        return 2 * len(keys) > len(voters) and leaders.issubset(keys)
+
+    running = [voter.key for voter in voters if states[voter.key] not in CANNOT_VOTE]
+    stuck = {key for key in running if probed[key] is Readiness.STUCK}
+    if stuck and not is_quorum(set(running) - stuck):
+        return False
+    ready = [key for key in running if probed[key] in (Readiness.READY, Readiness.UNCHECKED)]
+    return commits if is_quorum(ready) else None
 
 
 def _rejects_valid_credentials(claim: Claim, observations: Sequence[Observation]) -> bool:

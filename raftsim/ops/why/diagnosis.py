@@ -13,8 +13,10 @@ from raftsim.ops.why.commit_rules import commit_findings
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step, gravest_first
 from raftsim.ops.why.gossip_pool import is_in_pool
 from raftsim.ops.why.grouping import Group, group_by_cluster
-from raftsim.ops.why.local_rules import fault_advice, injected_faults, local_findings, unreliable_servers
+from raftsim.ops.why.local_rules import injected_faults, local_findings, unreliable_servers
 from raftsim.ops.why.names import display_names
+from raftsim.ops.why.probe_rules import probe_findings
+from raftsim.ops.why.probes import NOT_READY
 from raftsim.ops.why.removal_rules import removal_advice, removed_servers
 from raftsim.ops.why.repair.plan import Repair
 from raftsim.ops.why.repair.planner import plan_repair
@@ -56,6 +58,8 @@ class Diagnosis:
         if self.writable is False:
             return Health.OUTAGE
         if self.writable and any(finding.cause not in ACCESS_PROBLEMS for finding in self.findings):
+            return Health.DEGRADED
+        if self.case.faults or self.case.cluster.with_readiness(NOT_READY):
             return Health.DEGRADED
         if self.writable and not self.findings and self.case.cluster.is_fully_verified:
             return Health.HEALTHY
@@ -109,10 +113,7 @@ def diagnose(survey: Survey) -> Diagnosis:
         findings += (finding for finding in _findings(other) if _still_applies(finding, other, case))
     advice = [*removal_advice(case), *lookup_advice(case), *promotion_advice(case), *membership_advice(case)]
     if case.faults:
-        if findings or not case.cluster.is_fully_verified or any(fault.is_blocking for fault in case.faults):
-            findings.append(injected_faults(case))
-        else:
-            advice.append(fault_advice(case))
+        findings.append(injected_faults(case))
     repair = plan_repair((case, *other_cases), findings, survey) if survey.product == RAFTSIM else None
     return Diagnosis(
         case=case,
@@ -144,7 +145,7 @@ def _case(survey: Survey, group: Group) -> Case:
 
 
 def _findings(case: Case) -> list[Finding]:
-    rule_sets = (status_findings, cluster_findings, commit_findings, server_findings, transfer_findings)
+    rule_sets = (status_findings, cluster_findings, commit_findings, probe_findings, server_findings, transfer_findings)
     return [finding for rules in rule_sets for finding in rules(case)]
 
 
@@ -160,7 +161,7 @@ def _still_applies(finding: Finding, other: Case, main: Case) -> bool:
 
 def _writable(case: Case, other_cases: Sequence[Case]) -> bool | None:
     cluster = case.cluster
-    if cluster.has_quorum and transfer_blocks_writes(case):
+    if case.is_halted or (cluster.has_quorum and transfer_blocks_writes(case)):
         return False
     # Unless most of the servers are in this cluster, it may not be the one that the user means.
     removed = removed_servers(case)

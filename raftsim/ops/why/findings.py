@@ -50,6 +50,23 @@ class Confidence(StrEnum):
     SYMPTOM = "symptom"  # the effect is certain, but its cause isn't
 
 
+class Action(StrEnum):
+    """What a step does, for a program that carries it out. The values are public."""
+
+    CLEAR_FAULTS = "clear_faults"
+    START = "start"
+    RESUME = "resume"
+    STOP = "stop"
+    WIPE = "wipe"
+    RECOVER = "recover"
+    JOIN = "join"
+    PROMOTE = "promote"
+    REMOVE = "remove"
+    AWAIT_LEADER = "await_leader"
+    COMMAND = "command"  # only its command describes it
+    CHOOSE = "choose"  # the operator has to decide, so a program must stop here
+
+
 @dataclass(frozen=True, slots=True)
 class Step:
     """One repair step. `description` is an imperative without a period, and `command` is a shell line or "".
@@ -62,6 +79,8 @@ class Step:
     destructive: bool = False
     condition: str = ""
     servers: frozenset[str] = frozenset()  # the servers that a planned step acts on, as in `Finding`
+    action: Action | None = None  # None unless the step changes something in a way that a program can repeat
+    target: str = ""  # the name of the server that the action applies to
 
     def __post_init__(self) -> None:
         if self.destructive and not self.condition:

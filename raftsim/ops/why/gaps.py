@@ -116,6 +116,8 @@ def _unverified_reliability(diagnosis: Diagnosis) -> Iterator[Step]:
             f"The leader's metrics are needed to show that {case.names(servers)} can respond in time for a quorum."
             f" {_metrics_advice(diagnosis, access)}"
         )
+    if servers := case.cluster.with_risk(Risk.UNPROBED):
+        yield Step(f"The leader hasn't finished probing {case.names(servers)}, so check again")
     if servers := case.cluster.with_risk(Risk.DISK_UNVERIFIED):
         yield Step(
             f"{case.names(servers)} recently responded late to the leader, which can indicate a slow disk."

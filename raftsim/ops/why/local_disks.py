@@ -14,10 +14,10 @@ from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.log_corruption import corrupt_offsets
 from raftsim.local_cluster.recovery_journal import is_unfinished
 from raftsim.local_cluster.start_obstacles import rejected_file, taken_address
-from raftsim.local_cluster.stored_logs import StoredLog, read_stored_log
-from raftsim.products.observation import LocalProcess, LogSummary, Member, Origin, PendingPeers
-from raftsim.server.raft_status import quorums, removals
-from raftsim.server.storage.errors import DataLost, StorageError
+from raftsim.local_cluster.stored_logs import read_stored_log
+from raftsim.ops.why.stored_state import with_log
+from raftsim.products.observation import LocalProcess, PendingPeers
+from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
 
 
@@ -61,31 +61,3 @@ def _pending_peers(node: ClusterNode) -> PendingPeers | None:
     except ConfigError, StorageError, OSError:
         return PendingPeers(path=str(path))
     return PendingPeers(path=str(path), addresses=addresses, history_id=log.history.id if log else "")
-
-
-def with_log(process: LocalProcess, log: StoredLog | Exception | None, cluster_id: str) -> LocalProcess:
-    """Add the result of reading a server's disk."""
-    if isinstance(log, Exception):
-        # Other errors, such as an unmounted disk, don't show that the data is lost. Nor does a write in progress.
-        return replace(process, is_corrupt=isinstance(log, DataLost) and not process.running)
-    if log is None or not log.config.servers:
-        return replace(process, is_empty=True)
-    return replace(process, log=_summarize(log, cluster_id))
-
-
-def _summarize(log: StoredLog, cluster_id: str) -> LogSummary:
-    config, history = log.config, log.history
-    return LogSummary(
-        cluster_id=cluster_id,
-        history_id=history.id,
-        recoveries=history.recoveries,
-        last_term=log.last_term,
-        last_index=log.last_index,
-        members=tuple(Member(id=one.id, address=one.address, voter=one.id in config.voters) for one in config.servers),
-        last_write=log.last_write,
-        is_write_compacted=0 < log.last_write[1] == log.base_index,
-        origin=Origin(log.recovery.previous.id, log.recovery.term) if log.recovery else None,
-        removals=removals(config),
-        quorums=tuple(quorums(config)),
-        incarnation=str(log.incarnation),
-    )

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -14,22 +15,26 @@ from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
 from raftsim.products.observation import LocalProcess
+from raftsim.products.programs import adapter_of
 
 
 def local_processes(addresses: Sequence[str]) -> tuple[LocalProcess, ...]:
     """Return the processes of the local cluster that has one of these API addresses, or () if there is none."""
     found = local_cluster_at(addresses)
-    if found is None:
-        return ()
-    directory, plan = found
+    return () if found is None else processes_in(*found)
+
+
+def processes_in(directory: Path, plan: Plan) -> tuple[LocalProcess, ...]:
     scheme = "https" if plan.spec.tls else "http"
     name = directory.name if cluster_names()[1:] else ""
-    return tuple(local_process(node, scheme, name) for node in _nodes(directory, plan))
+    processes = (local_process(node, scheme, name) for node in _nodes(directory, plan))
+    # Another product's files and logs have their own formats.
+    return tuple(replace(one, lacks_files=False, stop_reason="") if plan.spec.program else one for one in processes)
 
 
 def local_faults(directory: Path) -> tuple[InjectedFault, ...]:
     with suppress(ClusterError):  # The cluster may have been destroyed in the meantime.
-        return tuple(faults_in_effect(LocalCluster.open(directory)))
+        return tuple(faults_in_effect(LocalCluster.open(directory, adapter_of=adapter_of)))
     return ()
 
 

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from raftsim.ops.why.case import Case, keys_of
 from raftsim.ops.why.cluster_state import with_blocking_faults
 from raftsim.ops.why.commands import cluster_command
-from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
+from raftsim.ops.why.findings import Action, Cause, Confidence, Finding, Step
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.status_rules import mistyped_peers
 
@@ -48,14 +48,8 @@ def injected_faults(case: Case) -> Finding:
         summary="Injected faults are in effect." if case.faults[1:] else "An injected fault is in effect.",
         evidence=tuple(descriptions),
         confidence=Confidence.PROVEN,
-        steps=(Step(_clearing(case), _clear_command(case)),),
+        steps=(Step(_clearing(case), _clear_command(case), action=Action.CLEAR_FAULTS),),
     )
-
-
-def fault_advice(case: Case) -> Step:
-    """Mention the faults that a healthy cluster copes with."""
-    descriptions = "; ".join(fault.describe() for fault in case.faults)
-    return Step(f"Injected faults are in effect ({descriptions}). To clear them, run", _clear_command(case))
 
 
 def clears_everything(case: Case) -> bool:

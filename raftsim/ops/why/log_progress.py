@@ -59,6 +59,12 @@ class LogProgress:
         return any(sample.target is not None and sample.target < self.committed for sample in self.samples)
 
     @property
+    def just_committed(self) -> bool:
+        """Whether an entry was committed in the last LAG_S, or since the previous round."""
+        recent = [sample for sample in self.samples if self.samples[-1].at_s - sample.at_s <= LAG_S]
+        return any(sample.committed < self.committed for sample in (*recent, *self.samples[-2:]))
+
+    @property
     def leader_is_behind(self) -> bool:
         """Whether a follower has applied more than the leader, which only acknowledges a write after applying it."""
         if not self.samples or self.samples[-1].commit_index is None:

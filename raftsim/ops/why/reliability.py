@@ -11,6 +11,7 @@ from typing import Final
 
 from raftsim.ops.why.latency import latency_of
 from raftsim.ops.why.leadership import Claim
+from raftsim.ops.why.probes import NOT_READY, Readiness, readiness
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import WORKING, State, follower_report
 from raftsim.products.observation import Observation, Reachability, Survey
@@ -27,6 +28,7 @@ class Risk(Enum):
     LATENCY_UNVERIFIED = auto()
     LISTENER_UNVERIFIED = auto()
     DISK_UNVERIFIED = auto()
+    UNPROBED = auto()
 
 
 def find_risks(
@@ -69,6 +71,11 @@ def _disk_risk(server: Server, claim: Claim | None) -> Risk | None:
     sources = (server.response, claim.report if claim and claim.is_by(server.member) else None)
     if any(source.status["why"].get("slow_disk") for source in sources if source and source.status):
         return Risk.SLOW
+    probed = readiness(server, claim)
+    if probed in NOT_READY:
+        return Risk.SLOW
+    if probed is not Readiness.UNCHECKED:
+        return Risk.UNPROBED if probed is Readiness.PENDING else None
     report = follower_report(server, claim)
     return Risk.DISK_UNVERIFIED if report and report.was_delayed and not server.response else None
 

@@ -1,44 +1,23 @@
-"""Renders a diagnosis as a headline and as the document that `raftsim why -json` prints."""
+"""Renders a diagnosis as the document that `raftsim why -json` prints."""
 
 from collections.abc import Sequence
 from typing import Any, Final
 
 from raftsim.api_client.client import ApiError, Unreachable
-from raftsim.base.phrases import listed
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.findings import Step, finding_json, step_json
 from raftsim.ops.why.gaps import missing_evidence, notes
+from raftsim.ops.why.next_step import NextStep
 from raftsim.ops.why.roster import Server
-from raftsim.ops.why.server_state import WORKING, State, transfer_to
+from raftsim.ops.why.server_state import State, transfer_to
 from raftsim.ops.why.status_rules import statuses
+from raftsim.ops.why.verdict import verdict_of
 from raftsim.products.observation import Observation, Reachability, Source
 from raftsim.server.status_types import ServerStatus
 
 _WRITABLE: Final = {True: "yes", False: "no", None: "unknown"}
-_RUNNING: Final = (*WORKING, State.LEADERLESS, State.LAGGING, State.STALLED)
-
-
-def headline(diagnosis: Diagnosis) -> str:
-    """Return the status line: the state, the numbers, and then the consequence."""
-    case, health = diagnosis.case, diagnosis.health
-    cluster = case.cluster
-    leader = f"leader {case.name(cluster.leader)}" if cluster.leader else ""
-    if health is Health.UNKNOWN:
-        vantage = f"as seen from {listed(diagnosis.seen_from)}" if diagnosis.seen_from else "no server responded"
-        details = [leader, "writes commit"] if diagnosis.writable else []
-        if leader and cluster.commits is None:
-            details = [leader, "commits unverified"]
-        if diagnosis.other_cases:
-            details.append(f"{len(diagnosis.other_cases) + 1} different clusters")
-        return f"Unknown, {vantage}" + (f": {', '.join(filter(None, details))}" if details else "")
-    if health is Health.OUTAGE and cluster.lost_quorum:
-        return f"No leader: quorum lost ({_count(case)}, {cluster.quorum} required)"
-    if health is Health.OUTAGE and not cluster.has_quorum:
-        return f"No leader: {_count(case) or 'no member has one'}, but writes are failing"
-    consequence = "writes are failing" if health is Health.OUTAGE else _consequence(diagnosis.tolerance)
-    return f"{health.capitalize()}: {', '.join(filter(None, (leader, _count(case), consequence)))}"
 
 
 def reporting_status(diagnosis: Diagnosis) -> ServerStatus | None:
@@ -73,7 +52,7 @@ def remarks(diagnosis: Diagnosis) -> list[Step]:
 def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str, Any]:
     """Return the JSON document. `address` is what the user specified."""
     status, leader = reporting_status(diagnosis), diagnosis.case.cluster.leader
-    summaries = [finding.summary for finding in diagnosis.findings]
+    verdict = verdict_of(diagnosis)
     servers = [_server_json(server, diagnosis.case.cluster.state(server)) for server in diagnosis.case.cluster.servers]
     known_addresses = {server["APIAddress"] for server in servers}
     for other in diagnosis.other_cases:
@@ -83,12 +62,13 @@ def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str
     document: dict[str, Any] = {
         "Server": status_reasons.label(status, status["id"]) if status else address,
         "Subject": subject,
-        "Verdict": " ".join([f"{headline(diagnosis)}.", *summaries]),
+        "Verdict": " ".join([f"{verdict.headline}.", *verdict.problems]),
         "Reasons": reasons(diagnosis) + [step.as_line() for step in remarks(diagnosis)],
-        "Health": diagnosis.health.value,
-        "Writable": _WRITABLE[diagnosis.writable],
+        "Health": verdict.health.value,
+        "Writable": _WRITABLE[verdict.writable],
         "Leader": (leader.member.id or None) if leader and not is_ambiguous else None,
-        "Tolerance": diagnosis.tolerance,
+        "Tolerance": verdict.tolerance,
+        "Next": verdict.next and _next_json(verdict.next),
         "CommitObserved": diagnosis.case.cluster.progress.saw_commit,
         "Notes": notes(diagnosis),
         "SeenFrom": diagnosis.seen_from,
@@ -113,6 +93,16 @@ def unreachable_error(observations: Sequence[Observation]) -> ApiError:
     if first.reach is Reachability.INVALID and first.hint:  # hints only appear on a terminal
         return ApiError(f"{message}. {first.hint}")
     return ApiError(message, hint=first.hint)
+
+
+def _next_json(step: NextStep) -> dict[str, str]:
+    return {
+        "Kind": step.kind.value,
+        "Label": step.label,
+        "Text": step.text,
+        "Command": step.command,
+        "Confirm": step.confirmation,
+    }
 
 
 def _server_json(server: Server, state: State) -> dict[str, Any]:
@@ -142,25 +132,3 @@ def _transfers_json(case: Case) -> list[dict[str, Any]]:
         for transfer in transfers
         if transfer
     ]
-
-
-def _count(case: Case) -> str:
-    """Return a phrase such as `2/3 servers up`. It only says "up" if the others are known to be down."""
-    cluster = case.cluster
-    if not cluster.voters:
-        return ""
-    unverified = cluster.in_state([State.UNKNOWN], cluster.voters)
-    running = len(cluster.in_state(_RUNNING, cluster.voters)) + sum(
-        server.port is Reachability.OK for server in unverified
-    )
-    down = len(cluster.in_state([State.DOWN], cluster.voters))
-    noun = "servers" if len(cluster.voters) == len(cluster.members) else "voters"
-    return f"{running}/{len(cluster.voters)} {noun} {'up' if running + down == len(cluster.voters) else 'reachable'}"
-
-
-def _consequence(tolerance: int | None) -> str:
-    if tolerance is None:
-        return "fault tolerance unknown"
-    if tolerance == 0:
-        return "no fault tolerance"
-    return f"tolerates {tolerance} failure{'s' if tolerance > 1 else ''}"

@@ -3,7 +3,7 @@
 import json
 import os
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -24,14 +24,14 @@ from raftsim.products.survey import MALFORMED, Surveyor
 TIME_LIMIT_S: Final = 10.5  # identifying the product adds up to 4 s, or 7 s for a very slow server
 PATIENCE_S: Final = LEASE_S + 1  # how long to wait for an election, or for missing evidence
 RECORD_VARIABLE: Final = "RAFTSIM_WHY_RECORD"  # the file to save the survey in, so that a test can replay it
-_INTERVAL_S: Final = 0.5
-_FIRST_INTERVAL_S: Final = 0.15  # usually long enough for a heartbeat
+INTERVAL_S: Final = 0.5
+FIRST_INTERVAL_S: Final = 0.15  # usually long enough for a heartbeat
 _MAY_PASS: Final = (Cause.NO_LEADER, Cause.NETWORK, Cause.UNREACHABLE, Cause.LAGGING, Cause.DISK, Cause.ADDRESS)
 
 
-def watch(servers: Servers, client_flags: tuple[str, ...] = ()) -> Diagnosis:
+def watch(servers: Servers, client_flags: tuple[str, ...] = (), keep: str = "") -> Diagnosis:
     """Collect rounds of observations and return the last diagnosis. Raises ApiError for a malformed status."""
-    survey = Survey(product=servers.product or RAFTSIM, rounds=(), client_flags=client_flags)
+    survey = Survey(product=servers.product or RAFTSIM, rounds=(), client_flags=client_flags, keep=keep)
     surveyor = Surveyor(servers, survey.product)
     patience_s = max(PATIENCE_S, surveyor.observer.silence_s * PATIENCE_S / LEASE_S)
     discover = not surveyor.observer.has_detailed_status
@@ -50,12 +50,12 @@ def watch(servers: Servers, client_flags: tuple[str, ...] = ()) -> Diagnosis:
             diagnosis = diagnose(survey)
         is_overdue = previous is not None and started_s >= patience_s
         has_unqueried_members = not discover and not all(server.response for server in diagnosis.case.cluster.members)
-        is_final = is_overdue or (not has_unqueried_members and _is_settled(diagnosis, previous if discover else None))
+        is_final = is_overdue or (not has_unqueried_members and is_settled(diagnosis, previous if discover else None))
         awaits_gossip = surveyor.observer.gossip_fails_late and _awaits_gossip(diagnosis, survey)
         if (is_final and not awaits_gossip and not _awaits_metrics(diagnosis)) or surveyor.elapsed_s >= TIME_LIMIT_S:
             break
         discover = discover or has_unqueried_members or bool(diagnosis.findings) or diagnosis.case.cluster.claim is None
-        time.sleep(_INTERVAL_S if previous else _FIRST_INTERVAL_S)
+        time.sleep(INTERVAL_S if previous else FIRST_INTERVAL_S)
         previous = diagnosis
     if survey.processes and (found := local_cluster_at([client.address for client in servers.clients])):
         survey = _with_local_state(survey, found[0], needs_repair=bool(diagnosis.findings))
@@ -81,9 +81,14 @@ def _given_server_responded(latest: Round) -> bool:
 def add_local_servers(surveyor: Surveyor, servers: Servers) -> tuple[LocalProcess, ...]:
     """If the servers belong to a local cluster, observe all of its servers from now on, and return their processes."""
     processes = local_processes([client.address for client in servers.clients])
+    add_processes(surveyor, processes)
+    return processes
+
+
+def add_processes(surveyor: Surveyor, processes: Sequence[LocalProcess]) -> None:
     for process in processes:
         surveyor.add(process.api_address, Source.LISTED)
-    return processes
+    surveyor.paused = {address for one in processes if one.paused for address in (one.api_address, one.raft_address)}
 
 
 @contextmanager
@@ -97,7 +102,7 @@ def reading_statuses(product: str) -> Iterator[None]:
         raise ApiError(f"the response isn't a valid raftsim status: {error!r}") from error
 
 
-def _is_settled(diagnosis: Diagnosis, previous: Diagnosis | None) -> bool:
+def is_settled(diagnosis: Diagnosis, previous: Diagnosis | None) -> bool:
     """Return whether waiting longer is unlikely to change the diagnosis. A problem must be seen twice."""
     cluster = diagnosis.case.cluster
     if diagnosis.health is Health.HEALTHY:

@@ -2,9 +2,9 @@
 
 import re
 from http import HTTPStatus
-from typing import Final, cast
+from typing import TYPE_CHECKING, Final, cast
 
-from raftsim.api_client.client import ApiError, Client
+from raftsim.api_client.errors import ApiError
 from raftsim.base.errors import Failure
 from raftsim.network.wire.foreign_protocols import API_ADDRESS_MARKER
 from raftsim.products.observation import FollowerReport, LeaderReport, Member, Observation
@@ -23,6 +23,9 @@ from raftsim.products.raftsim.endpoints import STATUS
 from raftsim.products.raftsim.round_trips import delayed_followers
 from raftsim.server.status_types import ServerStatus
 
+if TYPE_CHECKING:
+    from raftsim.api_client.client import Client
+
 _API_ADDRESS: Final = re.compile(rf"{API_ADDRESS_MARKER} (https?://\S+)")
 
 
@@ -38,7 +41,7 @@ class RaftsimObserver(Observer):
     guesses_api_addresses = True
 
     def observe(self, session: ServerSession) -> Observation:
-        response = session.first_request(STATUS)
+        response = session.first_request(STATUS, probe="true")
         if response.status != HTTPStatus.OK:
             raise NotThisProduct(f"didn't report its status: {describe_response(response)}")
         status = cast("ServerStatus", document_of(response))
@@ -52,6 +55,8 @@ class RaftsimObserver(Observer):
 
     def locate_api(self, raft_address: str) -> str:
         """Send an HTTP request to the RPC port, which responds with the URL of its API unless it uses TLS."""
+        from raftsim.api_client.client import Client  # noqa: PLC0415 - a browser can't import it
+
         try:
             client = Client(f"http://{raft_address}").without_nomad({})
             match = _API_ADDRESS.search(client.within(REQUEST_TIMEOUT_S).request("/").text)

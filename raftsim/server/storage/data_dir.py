@@ -18,7 +18,7 @@ from raftsim.raft.log import EntryId, Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.history import History
 from raftsim.server.initial_disks import InitialDisks, with_disk
-from raftsim.server.storage import errors, peer_protocols
+from raftsim.server.storage import disk_probe, errors, peer_protocols
 from raftsim.server.storage.errors import DataLost, StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem, HeldLock
 from raftsim.server.storage.files import Directory
@@ -153,6 +153,10 @@ class DataDir:
     def store_commit(self, commit: EntryId) -> None:
         """Durably store `Restored.commit` for the next start. Call this after the last append. Raises StorageError."""
         self._wal.store_commit(commit)
+
+    def probe(self) -> str:
+        """Return why the disk can't store an entry now, or "" once it has synced a scratch file."""
+        return disk_probe.probe(self._wal_directory)
 
     def read_peer_protocols(self) -> dict[str, int]:
         return peer_protocols.read(self._wal_directory)

@@ -37,13 +37,17 @@ class Inspection:
 
     @property
     def latest_config(self) -> Config:
-        """The last configuration in the log or the snapshot, or an empty one if there's none."""
-        snapshot = self.restored.snapshot
-        covered = snapshot.index - self.restored.base_index if snapshot else 0
-        for entry in reversed(self.restored.entries[covered:]):
-            if isinstance(entry.data, Config):
-                return entry.data
-        return snapshot.config if snapshot else Config()
+        return latest_config(self.restored)
+
+
+def latest_config(restored: Restored) -> Config:
+    """Return the last configuration in the log or the snapshot, or an empty one if there's none."""
+    snapshot = restored.snapshot
+    covered = snapshot.index - restored.base_index if snapshot else 0
+    for entry in reversed(restored.entries[covered:]):
+        if isinstance(entry.data, Config):
+            return entry.data
+    return snapshot.config if snapshot else Config()
 
 
 def inspect(path: Path, files: FileSystem = OS_FILES, segment_bytes: int = SEGMENT_BYTES) -> Inspection:

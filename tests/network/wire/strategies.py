@@ -17,7 +17,7 @@ from raftsim.raft.messages import (
     VoteReply,
 )
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
-from raftsim.server.peer_messages import Known, MemberInfo, PeerInfo, PeerMessage, Ping, Probe
+from raftsim.server.peer_messages import CommitProbe, Known, MemberInfo, PeerInfo, PeerMessage, Ping, Probe
 from raftsim.server.requests import (
     ChangeMembership,
     Command,
@@ -121,6 +121,7 @@ messages_by_type: dict[type, st.SearchStrategy[PeerMessage]] = {
     TimeoutNow: st.builds(TimeoutNow, numbers, ids, ids),
     IncarnationCheck: st.builds(IncarnationCheck, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans()),
     Ping: st.builds(Ping, ids, ids, st.none() | probes, st.lists(ids, max_size=3).map(tuple)),
+    CommitProbe: st.builds(CommitProbe, ids, ids, st.text(max_size=6), st.floats(0, 1e9), st.floats(0, 60), st.text()),
     MemberInfo: st.builds(MemberInfo, ids, ids, st.lists(known, max_size=3).map(tuple)),
     Relay: st.builds(Relay, ids, ids, numbers, requests),
     RelayReply: st.builds(RelayReply, ids, ids, numbers, outcomes),

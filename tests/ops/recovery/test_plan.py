@@ -7,7 +7,7 @@ import pytest
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.stored_logs import StoredLog
 from raftsim.ops.recovery.plan import plan_recovery
-from raftsim.ops.why.local_disks import with_log
+from raftsim.ops.why.stored_state import with_log
 from raftsim.products.observation import LocalProcess
 from raftsim.raft.config import Change, enter_joint, of, simple
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER

@@ -6,6 +6,7 @@ from typing import Literal
 from raftsim.ops.why.diagnosis import Diagnosis, diagnose
 from raftsim.products.observation import LocalProcess, Observation, Reachability, Round, Source, Survey
 from raftsim.products.raftsim.observe import observation_of
+from raftsim.server.requests import ReadStatus
 from raftsim.sim.world import World
 
 # What this machine can see: only the given server, every server's ports, or also the processes.
@@ -15,6 +16,9 @@ Access = Literal["given", "network", "local"]
 def observe(world: World, given: str, access: Access, at_s: float) -> Round:
     names = [given] if access == "given" else [given, *(name for name in world.hosts if name != given)]
     observations = [replace(_observe_one(world, name, given), at_s=at_s) for name in names]
+    for name in names:
+        if _reach(world, name) is Reachability.OK:
+            world.submit(name, ReadStatus(probe=True))
     ports = {world.hosts[name].info.address: _reach(world, name) for name in names}
     return Round(observations=tuple(observations), ports={} if access == "given" else ports)
 

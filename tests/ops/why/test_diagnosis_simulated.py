@@ -13,7 +13,7 @@ from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.cli.printing.why_output import format_diagnosis
 from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause
-from raftsim.ops.why.report import headline
+from raftsim.ops.why.verdict import headline
 from raftsim.ops.why.watch import dump_survey
 from raftsim.products.observation import Observation, Round, Survey, host_in
 from raftsim.products.raftsim.observe import observation_of

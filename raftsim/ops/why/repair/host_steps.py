@@ -3,12 +3,16 @@
 import json
 import shlex
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final
 
 from raftsim.base.phrases import listed
 from raftsim.ops.why.commands import cluster_command
-from raftsim.ops.why.findings import Step
+from raftsim.ops.why.findings import Action, Step
 from raftsim.ops.why.repair.inventory import Presence, Replica
 from raftsim.products.observation import LocalProcess
+
+_ACTIONS: Final = {"restart": Action.START, "resume": Action.RESUME, "stop": Action.STOP}
 
 
 def names(replicas: Sequence[Replica], conjunction: str = "and") -> str:
@@ -22,7 +26,13 @@ def bring_back(replica: Replica, condition: str = "") -> Iterator[Step]:
         return
     if process and process.rejected_file:
         command = shlex.join(["mv", process.rejected_file, f"{process.rejected_file}.rejected"])
-        yield Step(f"Move aside the file that {name} rejected", command, condition=condition, servers=replica.keys)
+        yield Step(
+            f"Move aside the file that {name} rejected",
+            command,
+            condition=condition,
+            servers=replica.keys,
+            action=Action.COMMAND,
+        )
         description = f"Start {name}"
     elif process and process.taken_address:
         description = f"Stop the program that's listening on {process.taken_address}, and start {name}"
@@ -37,7 +47,7 @@ def bring_back(replica: Replica, condition: str = "") -> Iterator[Step]:
 
 def withdraw_peers(replica: Replica, path: str) -> Step:
     description = f"Move aside {replica.name}'s peers.json, which would force a recovery when {replica.name} starts"
-    return _step(description, [replica], shlex.join(["mv", path, f"{path}.unused"]))
+    return replace(_step(description, [replica], shlex.join(["mv", path, f"{path}.unused"])), action=Action.COMMAND)
 
 
 def restore_links(replicas: Sequence[Replica]) -> Step:
@@ -68,7 +78,8 @@ def discard(replicas: Sequence[Replica], condition: str) -> Iterator[Step]:
     for replica in replicas:
         if replica.process:
             command = cluster_command(replica.process, "node", "wipe", replica.name)
-            yield _destructive(f"Delete {replica.name}'s data", [replica], condition, command)
+            step = _destructive(f"Delete {replica.name}'s data", [replica], condition, command)
+            yield replace(step, action=Action.WIPE, target=replica.name)
     if remote := [replica for replica in replicas if not replica.process]:
         directories = "their data directories" if remote[1:] else "its data directory"
         yield _destructive(f"Stop {names(remote)}, and move {directories} aside", remote, condition)
@@ -84,7 +95,8 @@ def start_empty(replicas: Sequence[Replica], contact: Replica) -> Iterator[Step]
 def restart_and_wait(replica: Replica) -> Step:
     assert replica.process is not None
     command = cluster_command(replica.process, "node", "restart", "-wait", replica.name)
-    return _step(f"Start {replica.name}, and wait until it has caught up", [replica], command)
+    step = _step(f"Start {replica.name}, and wait until it has caught up", [replica], command)
+    return replace(step, action=Action.START, target=replica.name)
 
 
 def replace_rejected_data(replicas: Sequence[Replica], contact: Replica) -> Step:
@@ -108,7 +120,8 @@ def _join_settings(contact: Replica) -> str:
 
 def recover_locally(process: LocalProcess, replicas: Sequence[Replica], condition: str) -> Step:
     command = cluster_command(process, "recover", "-yes")
-    return _destructive("Recover the cluster with peers.json", replicas, condition, command)
+    step = _destructive("Recover the cluster with peers.json", replicas, condition, command)
+    return replace(step, action=Action.RECOVER, target=process.name)
 
 
 def recover_by_hand(survivor: Replica, replicas: Sequence[Replica], condition: str) -> Iterator[Step]:
@@ -145,8 +158,11 @@ def bootstrap_by_hand(replicas: Sequence[Replica], condition: str) -> Step:
 
 
 def _node_step(description: str, verb: str, replica: Replica, condition: str = "") -> Step:
-    command = cluster_command(replica.process, "node", verb, replica.name) if replica.process else ""
-    return Step(description, command, condition=condition, servers=replica.keys)
+    step = Step(description, condition=condition, servers=replica.keys)
+    if replica.process is None:
+        return step
+    command = cluster_command(replica.process, "node", verb, replica.name)
+    return replace(step, command=command, action=_ACTIONS[verb], target=replica.name)
 
 
 def _step(description: str, replicas: Sequence[Replica], command: str = "") -> Step:

@@ -21,6 +21,8 @@ from raftsim.ops.why.diagnosis import Diagnosis
 from raftsim.products.observation import Observation, Reachability, Round, Source, host_in
 from raftsim.products.raftsim.observe import OBSERVER, observation_of
 from raftsim.products.servers import Servers
+from raftsim.server.requests import ReadStatus
+from raftsim.virtual.cpython_internals import as_running_loop
 
 
 @contextmanager
@@ -125,4 +127,8 @@ class _Surveyor:
             agent = self._world.servers[name].agent
             status = {"cluster_id": agent.cluster_id, "history_id": agent.history_id, **self._world.status(name)}
             observation = observation_of(address, status)
+            process = self._world.servers[name].process
+            with as_running_loop(process.loop):
+                process.call(lambda: agent.client_request(ReadStatus(probe=True), lambda _: None))
+            process.wake()
         return replace(observation, source=source, at_s=self.elapsed_s)
