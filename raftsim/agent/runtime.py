@@ -27,3 +27,4 @@ class Runtime:
     link_faults: LinkFaults | None = None
     filter_workers: bool = True  # whether regular expressions run in child processes
     new_raft: NewRaft | None = None
+    verdict_process: bool = True  # whether the status page may start a child process

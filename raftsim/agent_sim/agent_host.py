@@ -270,6 +270,7 @@ class AgentHost(Host):
             observer=handlers,
             rng=rng,
             filter_workers=False,
+            verdict_process=False,
             link_faults=self.link_faults,
         )
         if raft_factory := self._environment.raft_factory:

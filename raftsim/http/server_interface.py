@@ -121,6 +121,9 @@ class ServerInfo(Protocol):
     def live_view(self) -> str:
         """The URL of the web UI that shows this cluster, or "" if there is none."""
 
+    def verdict(self) -> Mapping[str, Any] | None:
+        """Return the cluster's latest verdict as JSON data (ops/why/verdict.py), or None until there is one."""
+
     @property
     def events(self) -> Events:
         """Recent changes to this server's state machine."""

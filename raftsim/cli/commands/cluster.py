@@ -17,11 +17,12 @@ from raftsim.cli.commands.cluster_shared import (
     open_cluster,
 )
 from raftsim.cli.printing.cluster_notices import show_selection
-from raftsim.cli.printing.cluster_output import cluster_command, export_line
+from raftsim.cli.printing.cluster_output import export_line
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
-from raftsim.cli.printing.results import INDENT, suggestion
+from raftsim.cli.printing.results import INDENT
 from raftsim.cli.printing.tables import escaped, show_json
 from raftsim.cli.printing.terminal import is_terminal, role_style, show
+from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.destroy import destroy_cluster, servers_of
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.faults_in_effect import faults_in_effect
@@ -81,6 +82,8 @@ def cluster() -> None:
 def status(*, name: str | None, as_json: bool) -> None:
     """Show the status of every server, and the faults in effect.
 
+    On a terminal, it ends with the verdict of 'raftsim why', and the next step if the cluster isn't healthy.
+
     The table lists each server's process, addresses, role, log indexes, and membership. If it doesn't fit the terminal,
     the Applied, Pid, and Commit columns are omitted in that order. Piped output always has every column.
 
@@ -107,11 +110,26 @@ def status(*, name: str | None, as_json: bool) -> None:
         for row, own in zip(rows, involving, strict=True):
             row.append(Cell(escaped("; ".join(fault.describe() for fault in own)), None))
     print(fitted_table(rows, headings=[headings], empty="-", optional=("Applied", "Pid", "Commit")))
-    if faults and is_terminal(sys.stdout):
+    if not is_terminal(sys.stdout):
+        return
+    if faults:
         print("\nFaults in effect:")
         for fault in faults:
             show(f"{INDENT}{escaped(fault.describe())}", hanging=INDENT * 2)
-        print(suggestion("To clear them, run", cluster_command(local.directory, "heal", "-all")))
+    print(flush=True)  # The verdict can take a few seconds.
+    _show_verdict(local)
+
+
+def _show_verdict(local: LocalCluster) -> None:
+    from raftsim.api_client.errors import ApiError  # noqa: PLC0415 - scripts don't need these imports
+    from raftsim.cli.printing.verdict_output import format_headline, format_next_step  # noqa: PLC0415
+    from raftsim.ops.why.monitor import settled_verdict  # noqa: PLC0415
+
+    with failing(ApiError):
+        verdict = settled_verdict(local)
+    print(format_headline(verdict))
+    if verdict.next:
+        print(format_next_step(verdict.next))
 
 
 def _status_cell(key: str, value: object) -> Cell:

@@ -56,18 +56,19 @@ def _errors_are_unknown(function: Callable[..., int]) -> Callable[..., int]:
 )
 @click.argument("subject", metavar="[leader|commit|change|autopilot|NODE]", default="")
 @option("check", help="Exit with 0 if the cluster is healthy, 1 if degraded, 2 in an outage, and 3 if that's unknown.")
+@option("keep", value="NODE", help="If the servers have separate histories, plan the repair that keeps this one's.")
 @document_options("Output the verdict, servers, and findings as JSON.")
 @_errors_are_unknown
 @with_client(_PROBLEM, several=True)
-def why(clients: Sequence[Client], *, subject: str, check: bool, form: OutputFormat | None) -> int:
+def why(clients: Sequence[Client], *, subject: str, check: bool, keep: str | None, form: OutputFormat | None) -> int:
     """Diagnose a cluster and suggest a fix.
 
-    The first line is the verdict. "Healthy" means there's evidence that writes commit and that every member keeps
+    The first line is the verdict. "Healthy" means there's evidence that a quorum can commit and that every member keeps
     up with the leader. Otherwise, the findings follow, and then the steps that repair them. If the evidence isn't
     enough, the verdict is "Unknown", followed by the access that would settle it.
 
     raftsim queries every address in -address, which can be a comma-separated list, and every other server that it can
-    discover. All requests are read-only. It watches for up to 15 seconds, to let an election finish or a lagging server
+    discover. It changes no data. It watches for up to 15 seconds, to let an election finish or a lagging server
     catch up. For a local cluster, it also checks the processes and disks.
 
     To focus on one subject, pass "leader", "commit" (uncommitted entries), "change" (a pending membership change),
@@ -83,15 +84,15 @@ def why(clients: Sequence[Client], *, subject: str, check: bool, form: OutputFor
     """
     reject_log(subject)
     if not check:
-        diagnosis = _explain(clients, subject, form)
+        diagnosis = _explain(clients, subject, keep or "", form)
         return 1 if diagnosis and not diagnosis.is_readable else 0
     if subject:
         raise Failure("-check applies to the whole cluster, so it can't be used with a subject")
-    diagnosis = _explain(clients, subject, form)
+    diagnosis = _explain(clients, subject, keep or "", form)
     return _CHECK_CODES[diagnosis.health if diagnosis else Health.UNKNOWN]
 
 
-def _explain(clients: Sequence[Client], subject: str, form: OutputFormat | None) -> Diagnosis | None:
+def _explain(clients: Sequence[Client], subject: str, keep: str, form: OutputFormat | None) -> Diagnosis | None:
     """Print the explanation, and return the diagnosis if it needed one. Raises ApiError and Failure."""
     servers, options = chosen_cluster(clients), given_options()
     if not servers.product and not options.address_flag:
@@ -101,7 +102,7 @@ def _explain(clients: Sequence[Client], subject: str, form: OutputFormat | None)
         show_response(explanation, form, format_lines(explanation["Reasons"]))
         return None
 
-    diagnosis = watch(servers, connection_flags())
+    diagnosis = watch(servers, connection_flags(), keep)
     is_local = any(server.process for server in diagnosis.case.cluster.servers)
     if not diagnosis.seen_from and not form and not is_local:
         raise unreachable_error(diagnosis.observations)

@@ -162,7 +162,7 @@ class Actions:
         request = ApiRequest("PUT", _WRITTEN_ROUTE, {"Items": {"value": value}})
 
         def check_and_write() -> Result:
-            can_read = view.voters_with_leader >= view.quorum
+            can_read = view.leader is not None and view.is_writable
             lost = self._write_check.lost_value(node, self._cluster.credentials) if can_read else None
             outcome, message = send(self._cluster, node, request, f"Wrote {target}", self._write_check.note)
             if lost is not None:

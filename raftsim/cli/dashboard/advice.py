@@ -1,66 +1,60 @@
-"""Summarizes the cluster's state in one line, and suggests what to try next."""
+"""Turns the verdict's next step into keys to press, and suggests experiments for a healthy cluster."""
 
 from collections.abc import Collection
-from typing import NamedTuple
 
 from raftsim.agent.process import PAUSED
-from raftsim.base.phrases import counted
-from raftsim.cli.dashboard.cluster_view import DOWN, UNREACHABLE, ClusterView, ServerView
+from raftsim.cli.dashboard.cluster_view import DOWN, ClusterView, ServerView
 from raftsim.cli.dashboard.keyboard import Key
-from raftsim.cli.printing.terminal import Style
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.cluster_status import Membership
+from raftsim.ops.why.next_step import Kind, NextStep
+from raftsim.ops.why.verdict import Verdict
 
 
-class Health(NamedTuple):
-    state: str
-    details: str
-    style: Style
-
-
-def health(view: ClusterView) -> Health:
-    """Return the status line. The cluster is healthy only if every voter follows the leader and there's no fault."""
-    total = view.voter_count
-    if view.is_stopped:
-        return Health("Stopped", "no server is running", Style.BAD)
-    if not total:
-        return Health("Unknown", "no server has reported the cluster's members", Style.WARNING)
-    is_certain = all(server.role != UNREACHABLE for server in view.voters)
-    up = f"{view.voters_up}/{total} servers {'up' if is_certain else 'reachable'}"
-    if view.leader is None:
-        if view.voters_up < view.quorum:
-            return Health("No leader", f"quorum lost ({up}, {view.quorum} required)", Style.BAD)
-        return Health("No leader", f"waiting for an election, {up}", Style.BAD)
-    name, connected = view.leader.name, view.voters_with_leader
-    if connected < view.quorum:
-        details = f"leader {name} reaches {connected}/{total} servers, {view.quorum} required"
-        return Health("No quorum", details, Style.BAD)
-    spare = view.spare_voters
-    tolerance = f"tolerates {counted(spare, 'failure')}" if spare else "no fault tolerance"
-    count = up if connected == view.voters_up else f"{connected}/{total} connected"
-    if connected == total and not view.faults:
-        return Health("Healthy", f"leader {name}, {count}, {tolerance}", Style.GOOD)
-    if not all(fault.is_cut for fault in view.faults):
-        tolerance = "faults in effect"  # the servers with those faults may be unable to commit
-    return Health("Degraded", f"leader {name}, {count}, {tolerance}", Style.WARNING)
-
-
-def next_step(view: ClusterView, spec: ClusterSpec, succeeded: Collection[Key], heal_all: str) -> str:
-    """Return a hint that fits the cluster's state. Keys appear in brackets, and never end the quorum.
-
-    `heal_all` is the command that clears every fault.
-    """
+def hint(view: ClusterView, spec: ClusterSpec, succeeded: Collection[Key]) -> str:
+    """Return a hint that fits the cluster's state. Keys appear in brackets, and never end the quorum."""
     if view.selected:
         return _selection_keys(view, view.selected, spec)
+    if view.verdict is None:
+        return "Wait for the first verdict."
+    if step := view.verdict.next:
+        return _with_keys(step, view) or _with_command(step)
+    return _grow_back(view, spec) or _break_something(view.verdict, spec, succeeded)
+
+
+def _with_keys(step: NextStep, view: ClusterView) -> str:
+    """Return how to take the step with a key, or "" if no key does the same."""
+    if step.kind is Kind.CLEAR_FAULTS and all(fault.is_on_links for fault in view.faults):
+        return f"{step.text} Press [h] to heal the links."
+    if step.confirmation or not view.stopped or view.stopped[0].name not in step.servers:
+        return ""
+    server = view.stopped[0]
+    if step.kind is Kind.RESUME:
+        return f"Press [r] to resume {server.name}."
+    if step.kind is not Kind.START:
+        return ""
     if view.is_stopped:
-        return "Press [r] to start the cluster."
-    if view.leader is None or view.voters_with_leader < view.quorum:
-        return _restore_leader(view)
-    return _repair(view, view.leader, spec, heal_all) or _break_something(view, view.leader, spec, succeeded)
+        return "Press [r] to start the cluster." if len(step.servers) == len(view.servers) else ""
+    leader = view.leader
+    if leader is None or not view.is_writable or server not in view.dead_peers[:1]:
+        return f"Press [r] to bring {server.name} back."
+    missed_election = server.progress and leader.progress and server.progress.term < leader.progress.term
+    situation = f"{leader.name} won the election." if missed_election else f"{server.name} is still a peer."
+    return f"{situation} Press [d] to remove {server.name}, or [r] to restart it."
+
+
+def _with_command(step: NextStep) -> str:
+    if not step.command:
+        return step.text
+    return " ".join(filter(None, (step.confirmation or step.text, f"Run: {step.command}")))
+
+
+def _counts_for_quorum(view: ClusterView, server: ServerView) -> bool:
+    return server in view.voters and server.is_responding and not server.is_isolated
 
 
 def _selection_keys(view: ClusterView, server: ServerView, spec: ClusterSpec) -> str:
-    if view.spare_voters == 0 and server.is_with_leader and server in view.voters:
+    if view.verdict and view.verdict.tolerance == 0 and _counts_for_quorum(view, server):
         return f"The quorum needs {server.name}, so writes stop if you kill or isolate it. Esc deselects."
     applies = {
         "[k] kill": server.role != DOWN,
@@ -74,30 +68,7 @@ def _selection_keys(view: ClusterView, server: ServerView, spec: ClusterSpec) ->
     return f"{server.name}: {', '.join(key for key in applies if applies[key])}. Esc deselects."
 
 
-def _restore_leader(view: ClusterView) -> str:
-    if not view.voter_count and view.stopped:
-        return f"Press [r] to bring {view.stopped[0].name} back."
-    if view.voters_up < view.quorum and view.stopped:
-        return f"An election needs {counted(view.quorum, 'server')}. Press [r] to bring {view.stopped[0].name} back."
-    if view.link_faults:
-        return "Watch for an election, then press [h] to heal the links."
-    return "Watch the servers elect a new leader."
-
-
-def _repair(view: ClusterView, leader: ServerView, spec: ClusterSpec, heal_all: str) -> str:
-    if view.dead_peers:
-        dead = view.dead_peers[0]
-        missed_election = dead.progress and leader.progress and dead.progress.term < leader.progress.term
-        situation = f"{leader.name} won the election." if missed_election else f"{dead.name} is still a peer."
-        return f"{situation} Press [d] to remove {dead.name}, or [r] to restart it."
-    if view.stopped and view.stopped[0].role == PAUSED:
-        return f"Press [r] to resume {view.stopped[0].name}."
-    if view.link_faults:
-        if view.stopped:
-            return f"Press [r] to restart {view.stopped[0].name}, then [h] to heal the links."
-        return "Press [w] to write and watch the lag, then [h] to heal the links."
-    if view.faults:
-        return f"To clear the remaining faults, run: {heal_all}"
+def _grow_back(view: ClusterView, spec: ClusterSpec) -> str:
     if spec.program:
         return ""
     if view.waiting_to_vote:
@@ -105,18 +76,20 @@ def _repair(view: ClusterView, leader: ServerView, spec: ClusterSpec, heal_all: 
         if not server.membership.is_member:
             return f"{server.name} is up but isn't a peer. Press [a] to add it as a non-voter."
         return f"Press [a] to promote {server.name} to a voter."
-    if view.stopped:
-        return f"{view.stopped[0].name} is no longer a peer. To get it back, press [r] to restart it."
-    return ""
+    if not view.stopped:
+        return ""
+    if view.stopped[0].membership.is_member:  # The verdict is about to change.
+        return f"Press [r] to bring {view.stopped[0].name} back."
+    return f"{view.stopped[0].name} is no longer a peer. To get it back, press [r] to restart it."
 
 
-def _break_something(view: ClusterView, leader: ServerView, spec: ClusterSpec, succeeded: Collection[Key]) -> str:
+def _break_something(verdict: Verdict, spec: ClusterSpec, succeeded: Collection[Key]) -> str:
     if not {Key.WRITE, Key.KILL} & {*succeeded} and not spec.machine:
         return "Press [w] to write a value, and watch every server commit it."
-    if view.spare_voters < 1:
+    if not verdict.tolerance:
         return "One more failure would stop all writes. Open the web UI for a closer look."
     if Key.KILL not in succeeded:
-        return f"Press [k] to kill the leader, {leader.name}, and watch what happens."
+        return f"Press [k] to kill the leader, {verdict.leader}, and watch what happens."
     if Key.ISOLATE not in succeeded:
-        return f"Press [i] to isolate the leader, {leader.name}, from its peers."
+        return f"Press [i] to isolate the leader, {verdict.leader}, from its peers."
     return "Open the web UI for a closer look, and to inject other faults."

@@ -10,14 +10,13 @@ from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.agent.process import poll_until
 from raftsim.cli.dashboard.action_runner import ActionRunner
 from raftsim.cli.dashboard.actions import Actions
-from raftsim.cli.dashboard.advice import next_step
+from raftsim.cli.dashboard.advice import hint
 from raftsim.cli.dashboard.cluster_feed import ClusterFeed
 from raftsim.cli.dashboard.drawing import Canvas, terminal_symbols
 from raftsim.cli.dashboard.full_screen import FullScreen, Line, Size
 from raftsim.cli.dashboard.keyboard import DOWN_ARROW, ESCAPE, UP_ARROW, Key
 from raftsim.cli.dashboard.layout import Frame, render, rows_of
 from raftsim.cli.dashboard.shell_commands import Command, api_url, cluster_command, program
-from raftsim.cli.printing import cluster_output
 from raftsim.cli.printing.rich_console import rich_console
 from raftsim.cli.printing.terminal import uses_color
 from raftsim.local_cluster.attachment import Attachment
@@ -63,7 +62,6 @@ class _Dashboard:
         self._ui_url = ui_url
         self._runner = runner
         self._description = _describe(cluster.plan.spec)
-        self._heal_all = cluster_output.cluster_command(cluster.directory, "heal", "-all")
         self._help_commands: tuple[Command, ...] = ()  # empty unless the help is open
         self._cursor = ""
 
@@ -102,7 +100,7 @@ class _Dashboard:
             view=view,
             events=self._feed.events,
             report=report,
-            hint=next_step(view, self._cluster.plan.spec, succeeded, self._heal_all),
+            hint=hint(view, self._cluster.plan.spec, succeeded),
             api_url=api_url(self._cluster, view.entry_point.plan.http_address),
             ui_url=self._ui_url,
             description=self._description,

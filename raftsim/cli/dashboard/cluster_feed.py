@@ -3,6 +3,7 @@
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from itertools import takewhile
 from typing import Final, NamedTuple, Self
 
@@ -12,6 +13,7 @@ from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.local_cluster.status_changes import Change
 from raftsim.local_cluster.supervise import watch_changes
+from raftsim.ops.why.monitor import Monitor
 from raftsim.trace.sentences import quorum_change
 
 MAX_EVENTS: Final = 200  # Beyond this, the oldest events are dropped.
@@ -62,6 +64,7 @@ class ClusterFeed:
         self._news = merged_events.news
         # A tied cluster has just started, so its first election is still news.
         self._watcher = watch_changes(cluster, merged_events, [] if cluster.is_tied else cluster.status())
+        self._monitor = Monitor(cluster)
         self._lock = threading.RLock()
         self._stopped = threading.Event()
         self._error: Exception | None = None
@@ -69,6 +72,7 @@ class ClusterFeed:
         self.view = self._observe(None)
 
     def __enter__(self) -> Self:
+        self._monitor.__enter__()
         # A restart can take many seconds, so it must not share a thread with the polling.
         self.in_background(self._poll)
         if self._cluster.is_tied:
@@ -77,6 +81,7 @@ class ClusterFeed:
 
     def __exit__(self, *_: object) -> None:
         self._stopped.set()
+        self._monitor.__exit__()
 
     def in_background(self, function: Callable[[], None]) -> None:
         """Call `function` in a new thread. If it raises an exception, so does `check`."""
@@ -113,7 +118,8 @@ class ClusterFeed:
         voters_after = sum(member.voter for member in watcher.members)
         self.add_events(*(with_meaning(with_quorum(change, voters_before, voters_after)) for change in changes))
         plans, faults = self._cluster.plan.nodes, faults_in_effect(self._cluster)
-        return build_view(plans, watcher.statuses, watcher.members, watcher.link_faults, faults, previous)
+        view = build_view(plans, watcher.statuses, watcher.members, watcher.link_faults, faults, previous)
+        return replace(view, verdict=self._monitor.latest())
 
     def _poll(self) -> None:
         while not self._stopped.wait(_BUSY_POLL_S):

@@ -11,6 +11,7 @@ from raftsim.local_cluster.cluster_status import Membership, NodeStatus
 from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.link_fault_groups import LinkFaultGroup
 from raftsim.local_cluster.product_node import Member
+from raftsim.ops.why.verdict import Verdict
 
 DOWN: Final = "down"  # DOWN, PAUSED, and UNREACHABLE stand in for the role of a server that can't report one
 UNREACHABLE: Final = "unreachable"
@@ -33,7 +34,6 @@ class ServerView:
     progress: Progress | None
     membership: Membership
     is_isolated: bool
-    is_with_leader: bool  # whether it's the leader, or follows the leader over working links and isn't wiped
 
     @property
     def name(self) -> str:
@@ -54,6 +54,7 @@ class ClusterView:
     unknown_peers: tuple[str, ...]  # the addresses of peers that aren't among the cluster's servers
     link_faults: tuple[LinkFaultGroup, ...]
     faults: tuple[InjectedFault, ...]
+    verdict: Verdict | None = None  # None while it's loading
     cursor: str = ""  # the name of the selected server, if any
 
     @property
@@ -73,13 +74,9 @@ class ClusterView:
         return sum(server.is_responding for server in self.voters)
 
     @property
-    def voters_with_leader(self) -> int:
-        return sum(server.is_with_leader for server in self.voters)
-
-    @property
-    def spare_voters(self) -> int:
-        """How many more failures the cluster tolerates. It's negative without a quorum."""
-        return self.voters_with_leader - self.quorum
+    def is_writable(self) -> bool:
+        """False if the verdict says that writes fail."""
+        return self.verdict is None or self.verdict.writable is not False
 
     @property
     def is_stopped(self) -> bool:
@@ -134,7 +131,6 @@ def build_view(
     memberships = {member.id: Membership.VOTER if member.voter else Membership.NON_VOTER for member in members}
     isolated = {group.sides[0][0] for group in link_faults if group.kind == "isolated"}
     leader = leader_of(statuses)
-    with_leader = _with_leader(leader, plan_of[leader.name].id, statuses, link_faults) if leader else set()
     servers = {
         status.name: ServerView(
             plan=plan_of[status.name],
@@ -143,7 +139,6 @@ def build_view(
             progress=_progress(status) or last_progress.get(status.name),
             membership=memberships.get(plan_of[status.name].id) or _non_membership(status, members, previous),
             is_isolated=status.name in isolated,
-            is_with_leader=status.name in with_leader,
         )
         for status in statuses
     }
@@ -169,16 +164,3 @@ def _non_membership(status: NodeStatus, members: Sequence[Member], previous: Clu
 
 def _progress(status: NodeStatus) -> Progress | None:
     return Progress(status.term, status.raft["commit_index"], status.raft["last_log_index"]) if status.raft else None
-
-
-def _with_leader(
-    leader: NodeStatus, leader_id: str, statuses: Sequence[NodeStatus], link_faults: Sequence[LinkFaultGroup]
-) -> set[str]:
-    cuts = [link for group in link_faults if group.kind != "degraded" for link in group.links]
-    disconnected = {name for link in cuts if leader.name in link for name in link}
-    followers = {status.name for status in statuses if status.raft and status.raft["leader"] == leader_id}
-    # A wiped server is listed as a voter until the leader demotes it, but it has no vote.
-    progress = leader.raft.get("followers", []) if leader.raft else []
-    wiped_ids = {follower["id"] for follower in progress if follower.get("lost_data")}
-    wiped = {status.name for status in statuses if status.raft and status.raft.get("id") in wiped_ids}
-    return (followers - disconnected - wiped) | {leader.name}

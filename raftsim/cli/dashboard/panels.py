@@ -11,7 +11,6 @@ from rich.text import Text
 
 from raftsim.cli.dashboard.action_runner import Report
 from raftsim.cli.dashboard.actions import Outcome
-from raftsim.cli.dashboard.advice import health
 from raftsim.cli.dashboard.cluster_feed import MEMBERSHIP_LABELS, ROLE_LABELS, Event
 from raftsim.cli.dashboard.cluster_view import ClusterView
 from raftsim.cli.dashboard.drawing import KEY_STYLE, Canvas, highlight_keys
@@ -19,6 +18,7 @@ from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.shell_commands import Command, wrap_command
 from raftsim.cli.printing.change_output import change_style
 from raftsim.cli.printing.terminal import Style, role_style
+from raftsim.cli.printing.verdict_output import HEALTH_STYLES
 
 KEY_HELP: Final = {
     Key.KILL: "Kill the leader",
@@ -59,8 +59,10 @@ _COMMAND_INDENT: Final = "  "
 
 
 def status_line(canvas: Canvas, view: ClusterView, attached_to: str) -> list[Text]:
-    state, details, style = health(view)
-    status = Text.assemble(" ", (f"{state}:", f"{Style.BOLD} {style}"), f" {details}")
+    verdict = view.verdict
+    state, _, details = (verdict.headline if verdict else "Loading: checking the servers").partition(": ")
+    style = HEALTH_STYLES[verdict.health] if verdict else Style.DIM
+    status = Text.assemble(" ", (f"{state}:", f"{Style.BOLD} {style}"), f" {canvas.safe(details)}")
     title = f" cluster {attached_to} " if attached_to else " raftsim demo "
     titled = Text.assemble((title, f"{KEY_STYLE} reverse"), " ", status)
     return [titled if titled.cell_len <= canvas.width else canvas.fit(status)]

@@ -82,7 +82,7 @@ def _name(server: ServerView, view: ClusterView) -> Text:
 def _role(server: ServerView, view: ClusterView, symbols: Symbols) -> Text:
     symbol = {LEADER: symbols.leader, FOLLOWER: symbols.up, DOWN: symbols.down}.get(server.role, symbols.campaigning)
     style = role_style(server.role)
-    if server.role == LEADER and (server != view.leader or view.voters_with_leader < view.quorum):
+    if server.role == LEADER and (server != view.leader or not view.is_writable):
         style = Style.WARNING
     elif not server.membership.is_member:
         style = Style.DIM

@@ -1,24 +1,22 @@
 """Formats a diagnosis for the terminal: the verdict first, then the findings, and then the repair."""
 
 from collections.abc import Iterable, Iterator
-from typing import Final
 
-from raftsim.cli.printing.results import INDENT, command_line, verdict_line
+from raftsim.cli.printing.results import INDENT, command_line
 from raftsim.cli.printing.tables import escaped
 from raftsim.cli.printing.terminal import Style, styled, wrapped
+from raftsim.cli.printing.verdict_output import format_headline
 from raftsim.ops.why import status_reasons
-from raftsim.ops.why.diagnosis import Diagnosis, Health
+from raftsim.ops.why.diagnosis import Diagnosis
 from raftsim.ops.why.findings import Finding, Step
 from raftsim.ops.why.gaps import printed_notes
 from raftsim.ops.why.repair.plan import Repair
 from raftsim.ops.why.report import further_reasons, remarks, reporting_status
-from raftsim.ops.why.verdict import headline
-
-_HEALTH_STYLES: Final = {Health.HEALTHY: Style.GOOD, Health.OUTAGE: Style.BAD}
+from raftsim.ops.why.verdict import verdict_of
 
 
 def format_diagnosis(diagnosis: Diagnosis) -> str:
-    verdict = verdict_line(escaped(headline(diagnosis)), _HEALTH_STYLES.get(diagnosis.health, Style.WARNING))
+    verdict = format_headline(verdict_of(diagnosis))
     repair = diagnosis.repair
     paragraphs = [verdict, *(_finding_text(finding, with_steps=repair is None) for finding in diagnosis.findings)]
     status, details = reporting_status(diagnosis), further_reasons(diagnosis)

@@ -4,6 +4,7 @@ The page queries the API using the token that the user enters. It loads nothing 
 it in a frame.
 """
 
+import json
 import re
 from base64 import b64encode
 from functools import cache
@@ -20,10 +21,13 @@ _READ_ONLY_VIEW: Final = re.compile(r"http://127\.0\.0\.1:[0-9]+/ui/\?live")
 _CLUSTER_NAME: Final = re.compile(r"(?<=\n)[\w.-]+(?=\n)", re.ASCII)  # the second line, in a local cluster
 
 
-def page(_request: HttpRequest, info: ServerInfo) -> HttpResponse:
-    """Serve the same page for every path under /ui/, because the Nomad CLI prints links to many different paths."""
+def page(request: HttpRequest, info: ServerInfo) -> HttpResponse:
+    """Serve the same page for every path under /ui/ but its verdict, because the Nomad CLI links to many paths."""
     if not info.api_settings.ui_enabled:
         return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8"}, _DISABLED)
+    if request.path == "/ui/verdict":
+        body = json.dumps({"verdict": info.verdict()}).encode()
+        return HttpResponse(200, {"Content-Type": "application/json", "Cache-Control": "no-store"}, body)
     template, policy = _page()
     link = _READ_ONLY_VIEW.match(info.live_view)
     html = template.replace(b"{{live_view}}", link[0].encode() if link else b"")

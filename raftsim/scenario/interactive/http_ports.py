@@ -33,6 +33,7 @@ class HttpPorts:
         self._now_s = 0.0  # time of the latest event
         self._open: dict[str, Port] = {}
         self._live_view = ""
+        self.verdict: Callable[[], Mapping[str, Any] | None] = lambda: None  # for the servers' status pages
         self._runner = asyncio.Runner()
 
     def __enter__(self) -> Self:
@@ -77,6 +78,7 @@ class HttpPorts:
                 serving = Serving((LOOPBACK, self.numbers[name]), self.telemetry, input_log)
                 agent = SimAgent(world, name, SimAcl() if self._acl else None, serving)
                 agent.live_view = self._live_view
+                agent.verdict = lambda: self.verdict()  # noqa: PLW0108 - it's set after the first servers start
                 self._runner.run(
                     self._listen(Port(agent, self.numbers[name], partial(input_log.call_when_ready, name)))
                 )

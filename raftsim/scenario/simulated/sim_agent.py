@@ -85,6 +85,7 @@ class SimAgent:
         self.node = host.node.view
         self.history_id = host.history.id
         self.raft_protocol = host.node.info.raft_protocol
+        self.verdict: Callable[[], Mapping[str, Any] | None] = lambda: None  # A demo replaces this.
         self._world = world
         self._incarnation = host.incarnation
         self._serving = serving

@@ -45,7 +45,9 @@ def test_two_dashboards_break_and_repair_a_secured_cluster(home: Path) -> None:
         old = press(first, "i", r"✓ ok  Isolated (n\d)")[1]
         others = sorted({"n1", "n2", "n3"} - {old})
         for terminal in (first, second):
-            terminal.wait_for(rf"Degraded: leader ({'|'.join(others)}), 2/3 connected(.*\n)+.*● {old} is isolated")
+            terminal.wait_for(
+                rf"Degraded: leader ({'|'.join(others)}), 2/3 servers reachable(.*\n)+.*● {old} is isolated"
+            )
         cluster("node kill", old)
         second.wait_for(rf"Press \[d\] to remove {old}")
         press(second, "d", f"✓ ok  Removed {old}")

@@ -8,11 +8,16 @@ from typing import Any
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.cli.dashboard.cluster_view import ClusterView, build_view
+from raftsim.faults.kinds.links import Isolate
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, make_plan
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.link_fault_groups import group_link_faults
 from raftsim.local_cluster.product_node import Member
+from raftsim.ops.why.simulated import SimulatedMonitor
+from raftsim.ops.why.verdict import Verdict
+from raftsim.server.requests import RemovePeer
+from raftsim.sim.world import World
 
 
 @cache  # Each new plan reserves free ports.
@@ -25,7 +30,6 @@ def view_of(
     *,
     isolated: str = "",
     removed: str = "",
-    wiped: str = "",
     cursor: str = "",
     other_faults: Sequence[InjectedFault] = (),
     previous: Any = None,
@@ -40,7 +44,6 @@ def view_of(
         raft: Any = {"role": role, "term": term, "commit_index": commit, "last_log_index": commit + 1}
         raft["leader"] = {"stale": plan.id, "pre-candidate": None}.get(word, leader_id)
         raft["id"] = plan.id
-        raft["followers"] = [{"id": one.id, "lost_data": one.name == wiped} for one in plans if word == "leader"]
         process = word if word in (DEAD, PAUSED) else RUNNING
         is_silent = process != RUNNING or word == "unreachable"
         statuses.append(NodeStatus(plan.name, 1, process, "", "", None if is_silent else raft))
@@ -49,4 +52,24 @@ def view_of(
     members = [Member(plan.id, plan.rpc_address, voter=True) for plan in plans if plan.name != removed]
     faults = [*([InjectedFault("isolate", ((isolated,),))] if isolated else []), *other_faults]
     view = build_view(plans, statuses, members, group_link_faults(cuts, names), faults, previous)
-    return replace(view, cursor=cursor)
+    return replace(view, cursor=cursor, verdict=_verdict(tuple(words), isolated, removed))
+
+
+@cache
+def _verdict(words: tuple[str, ...], isolated: str, removed: str) -> Verdict | None:
+    """Return the verdict on a simulated cluster in the same state, in which a leader may have another name."""
+    world, monitor = World(len(words), seed=1), SimulatedMonitor(interval_s=0)
+    world.run(2)
+    if removed:
+        world.request(world.leader(), RemovePeer(id=world.ids[removed]))
+    for name, word in zip(world.names, words, strict=True):
+        if word == DEAD:
+            world.crash(name)
+        elif word == PAUSED:
+            world.pause(name)
+    if isolated:
+        world.faults.inject(Isolate(isolated))
+    for _ in range(8):
+        world.run(0.5)
+        monitor.observe(world)
+    return monitor.latest()

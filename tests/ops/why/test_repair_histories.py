@@ -51,7 +51,6 @@ CHOICES = {
     "unused recovery that lacks a write": (OLD, holders("c", "c", (1, 4), "abc")),
     "later write without a quorum": (OLD[:1], holders("c", "c", (1, 4), "abc")),
     "write since the recovery": (holders("c", "c", (2, 4), "abc"), holders("ab", "abc", (2, 5))),
-    "compaction since the recovery": (holders("ab", "abc", (2, 5)), COMPACTED),
     "possible restore in a later term than a write": (COMPACTED, OLD),
     "compaction after an inherited write": (COMPACTED, holders("ab", "abc", (1, 3))),
     "compaction on both sides": (COMPACTED, holders("ab", "abc", (2, 5), is_write_compacted=True)),
@@ -69,3 +68,30 @@ CHOICES = {
 @pytest.mark.parametrize(("kept", "discarded"), CHOICES.values(), ids=CHOICES)
 def test_choice_after_a_recovery(kept: list[Replica], discarded: list[Replica]) -> None:
     assert list(find_histories([*discarded, *kept], [])[0].holders) == kept
+
+
+GUESSES = {
+    "compaction since the recovery": (holders("ab", "abc", (2, 5)), COMPACTED),
+    "unrelated clusters with writes": ([replica("a", "ab"), replica("b", "ab")], [replica("c", "c")]),
+    **{
+        name: CHOICES[name]
+        for name in (
+            "write since the recovery",
+            "possible restore in a later term than a write",
+            "compaction on both sides",
+        )
+    },
+}
+
+
+@pytest.mark.parametrize(("first", "second"), GUESSES.values(), ids=GUESSES)
+def test_neither_history_replaces_one_that_may_have_other_writes(first: list[Replica], second: list[Replica]) -> None:
+    one, other = find_histories([*first, *second], [])
+    assert not one.replaces(other)
+    assert not other.replaces(one)
+
+
+@pytest.mark.parametrize("name", ["same writes", "unused recovery that lacks a write", "two recoveries"])
+def test_history_with_every_write_replaces_the_other(name: str) -> None:
+    kept, discarded = find_histories([*CHOICES[name][0], *CHOICES[name][1]], [])
+    assert kept.replaces(discarded)

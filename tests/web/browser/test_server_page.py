@@ -31,7 +31,7 @@ def put(address: str, path: str, body: dict[str, object]) -> None:
 async def test_cluster_is_shown_live(visit: Visit, cluster: LocalCluster) -> None:
     address = f"http://{cluster.plan.nodes[0].http_address}"
     page = await visit(f"{address}/ui/servers")
-    await expect(page.get_by_role("status")).to_have_text(re.compile(r"Leader: n[123]\.global \(term \d+, commit"))
+    await expect(page.get_by_role("status")).to_have_text(re.compile(r"Healthy: leader n[123], "), timeout=60_000)
     await expect(page.locator("#servers .leader, #servers .follower")).to_have_count(3)
     put(address, "/v1/var/new", {"Items": {"a": "b"}})
     await expect(page.get_by_role("cell", name="new", exact=True)).to_be_visible()

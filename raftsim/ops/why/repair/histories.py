@@ -75,10 +75,15 @@ class History:
         both_recovered = self.log.cluster_id == other.log.cluster_id and self.log.recoveries > 0
         if other.origin is None or not (both_recovered or other._may_descend_from(self)):
             return False
-        # A recovery is only given up if it shows no write or deliberate removal since. Compaction can hide a write, but
-        # a possible loss is better than a certain one.
-        is_less_certain = other.log.is_write_compacted and not self.log.is_write_compacted
-        return (other_term <= other.origin.term or is_less_certain) and REQUESTED not in other.log.removals.values()
+        # A recovery is only given up if it shows no write or deliberate removal since. Compaction can hide a write.
+        return other_term <= other.origin.term and REQUESTED not in other.log.removals.values()
+
+    def replaces(self, other: History) -> bool:
+        """Return whether giving up the other history follows from the logs, or from the operator's own recovery."""
+        if other.log.last_write == (0, 0) or self.extends(other):
+            return True
+        own, theirs = self.log.last_write, other.log.last_write
+        return self.supersedes(other) and (own == theirs or (own > theirs and not self.log.is_write_compacted))
 
     def _may_descend_from(self, other: History) -> bool:
         """A server only records its last recovery, so it can't rule out any history from before the previous one."""

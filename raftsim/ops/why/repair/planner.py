@@ -9,8 +9,10 @@ from dataclasses import replace
 from itertools import permutations
 from typing import Final
 
+from raftsim.base.errors import Failure
 from raftsim.ops.why.case import Case, keys_of
-from raftsim.ops.why.findings import Cause, Finding, Step
+from raftsim.ops.why.commands import api_command
+from raftsim.ops.why.findings import Action, Cause, Finding, Step
 from raftsim.ops.why.local_rules import clears_everything, without_files
 from raftsim.ops.why.repair import host_steps
 from raftsim.ops.why.repair.api_steps import ApiSteps
@@ -21,7 +23,7 @@ from raftsim.ops.why.repair.lost_files import rebuild, start_over
 from raftsim.ops.why.repair.plan import Repair
 from raftsim.ops.why.repair.quorum_plan import plan_quorum
 from raftsim.ops.why.status_rules import mistyped_peers
-from raftsim.products.observation import Reachability, Survey
+from raftsim.products.observation import Reachability, Source, Survey
 
 # The planner can't fix these problems, so it includes the rules' own steps.
 _NEEDS_INSPECTION: Final = (Cause.DISK, Cause.LAGGING, Cause.SNAPSHOT, Cause.PERMISSION, Cause.TLS)
@@ -42,6 +44,13 @@ def plan_repair(cases: Sequence[Case], findings: Sequence[Finding], survey: Surv
     if clearing:
         findings = [finding for finding in findings if finding.cause not in _EFFECTS_OF_FAULTS]
     histories = find_histories(replicas, cases)
+    if survey.keep and histories[1:]:
+        if all(holder.name != survey.keep for history in histories for holder in history.holders):
+            choices = names([holder for history in histories for holder in history.holders], "or")
+            raise Failure(f"can't keep the history of {survey.keep!r}: expected {choices}")
+        histories.sort(key=lambda history: all(holder.name != survey.keep for holder in history.holders))
+    elif not all(histories[0].replaces(other) for other in histories[1:]):
+        return Repair(tuple(_choices(histories, cases[0], survey)))
     if histories and (histories[0].has_had_leader or histories[0].can_elect):
         repair = _Planner(replicas, histories, findings, cases[0]).plan()
     else:
@@ -53,6 +62,17 @@ def plan_repair(cases: Sequence[Case], findings: Sequence[Finding], survey: Surv
     remaining = [finding for finding in findings if not repair.steps or _is_independent(finding, repair, histories)]
     checks = [step for finding in remaining for step in finding.steps if not step.destructive]
     return replace(repair, steps=tuple(dict.fromkeys([*precautions, *repair.steps, *checks])) or (_CHECK_AGAIN,))
+
+
+def _choices(histories: Sequence[History], case: Case, survey: Survey) -> Iterator[Step]:
+    """Nothing else is safe yet, because restoring servers or links could let a history accept more writes."""
+    given = [seen.address for seen in survey.rounds[-1].observations if seen.source is Source.GIVEN]
+    addresses = ",".join(given or [history.contact.api_address for history in histories])
+    description = "Decide which history to keep. The logs don't show that one has all of the others' writes"
+    yield Step(description, action=Action.CHOOSE)
+    for history in histories:
+        command = api_command("why", addresses, *case.client_flags, f"-keep={history.contact.name}")
+        yield Step(f"To see the steps that keep {_writes_in(history)}, run", command, action=Action.CHOOSE)
 
 
 def _withdraw_peers_files(replicas: Sequence[Replica], histories: Sequence[History]) -> Iterator[Step]:

@@ -7,4 +7,5 @@
 - `simulated_site.py`: an operator of simulated hosts, who also carries out the steps that have no command
 - `losses.py`: checks the destructive steps and the surviving writes against what the simulator knows
 - `live_site.py`: applies a swarm plan to a local cluster, where every step must be a command
+- `broken_clusters.py`: generates broken local clusters from a seed, with the whole fault catalog
 """

@@ -132,7 +132,9 @@ class BrokenCluster:
                 send_faults(cluster.nodes[name], {"holds": {"held": {"match": {}}}}, cluster.credentials)
 
     def intercept(self) -> None:
-        interceptions_in(self._directory).arm(Aim("DELETE", "/v1/var/other", 1, "no-response", "got no response"))
+        interceptions_in(self._directory).arm(
+            Aim("DELETE", "/v1/var/other", 1, "no-response", "got no response", "response", resets=False, delay_s=None)
+        )
 
     def wipe_majority(self) -> None:
         self._wipe(self._majority())

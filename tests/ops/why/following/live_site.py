@@ -24,7 +24,7 @@ from raftsim.local_cluster.disks import read_disks
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.stored_logs import can_elect
 from tests.cli.terminal import Ended, run
-from tests.ops.why.following.rounds import Document, StepFailed
+from tests.ops.why.following.rounds import Document, StepFailed, history_to_keep
 
 _SETTLE_S = 30
 _SELF_HEALING_S = 8
@@ -194,6 +194,8 @@ class LiveSite:
 
     def why(self) -> Document:
         document = json.loads(self.raftsim("why -json").out)
+        if keep := history_to_keep(document):
+            document = json.loads(self.raftsim(f"why -json -keep={keep}").out)
         self.transcript.append(document["Verdict"])
         return document
 

@@ -63,3 +63,9 @@ def follow_advice(site: Site) -> Outcome:
         problem = problem or document["Verdict"]
     site.check_writes()
     return Outcome(rounds, problem, failures, "\n\n".join(site.transcript))
+
+
+def history_to_keep(document: Document) -> str:
+    """Return the server of the first history that `why` asks the operator to choose from, or "" if it doesn't ask."""
+    choices = (step["Command"].partition(" -keep=")[2] for step in document["Repair"]["Steps"])
+    return next(filter(None, choices), "")

@@ -50,8 +50,8 @@ def run(command: str, stdin: str = "") -> str:
         return f"{command}: {errors.getvalue()}" if run_command(arguments) else ""
 
 
-def diagnose(addresses: Sequence[str]) -> Diagnosis:
-    return watch.watch(Servers([client.Client(address) for address in addresses]))
+def diagnose(addresses: Sequence[str], keep: str = "") -> Diagnosis:
+    return watch.watch(Servers([client.Client(address) for address in addresses]), keep=keep)
 
 
 def server_at(world: AgentWorld, address: str) -> str | None:

@@ -21,7 +21,7 @@ from raftsim.server.membership_planner import REQUESTED
 from tests.ops.why.following import simulated_cli
 from tests.ops.why.following.frozen_storm import FrozenStorm
 from tests.ops.why.following.losses import Losses
-from tests.ops.why.following.rounds import Document, Outcome, StepFailed, follow_advice
+from tests.ops.why.following.rounds import Document, Outcome, StepFailed, follow_advice, history_to_keep
 
 _SETTLE_S = 35  # longer than the default retry interval
 _SERVER = re.compile(r"\bn\d+\b|\b10\.\d+\.\d+\.\d+")
@@ -70,7 +70,10 @@ class SimulatedSite:
 
     def why(self) -> Document:
         inventory = self._inventory()
-        diagnosis = simulated_cli.diagnose([self._world.url(name) for name in inventory])
+        addresses = [self._world.url(name) for name in inventory]
+        diagnosis = simulated_cli.diagnose(addresses)
+        if keep := history_to_keep(diagnosis_json(diagnosis, "", "")):
+            diagnosis = simulated_cli.diagnose(addresses, keep)
         self.transcript.append(format_diagnosis(diagnosis))
         self._printed = [line.strip() for line in self.transcript[-1].splitlines()]
         self._started, self._removed = set(), self._removed.difference(inventory) | self._removed_on_request()

@@ -1,0 +1,129 @@
+"""In generated broken clusters, every display has the same verdict, which is true, and whose next step repairs them.
+
+For other seeds, set RAFTSIM_TEST_SEEDS to a range such as 100-129.
+"""
+
+import json
+import os
+import shlex
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from raftsim.agent.process import DEAD, RUNNING
+from raftsim.faults.catalog import STEP_FAULTS
+from raftsim.ops.why.monitor import Monitor
+from tests import forked
+from tests.cli.pseudo_terminal import PseudoTerminal
+from tests.cli.terminal import run_on_terminal
+from tests.ops.why.following.broken_clusters import COMMANDS, BrokenCluster, broken_cluster
+from tests.polling import wait_until
+
+pytestmark = [pytest.mark.integration, pytest.mark.live]
+
+CI_SEEDS = (1, 2)
+MAX_STEPS = 8
+ATTEMPTS = 5
+
+
+def seeds():
+    if chosen := os.environ.get("RAFTSIM_TEST_SEEDS"):
+        first, _, last = chosen.partition("-")
+        return range(int(first), int(last or first) + 1)
+    return [pytest.param(seed, marks=[] if seed in CI_SEEDS else [pytest.mark.soak]) for seed in range(20)]
+
+
+def why(site: BrokenCluster) -> dict:
+    document = json.loads(site.raftsim("why -json").out)
+    site.transcript.append(f"{document['Verdict']}\nnext: {document['Next']}")
+    return document
+
+
+def headline_of(document: dict) -> str:
+    return document["Verdict"].partition(". ")[0].removesuffix(".")
+
+
+def status_page(site: BrokenCluster) -> dict | None:
+    cluster = site.cluster
+    node = next(node for node in cluster.nodes.values() if node.state() == RUNNING)
+    return node.exchange("/ui/verdict", None, cluster.credentials)["verdict"]
+
+
+@contextmanager
+def dashboard(site: BrokenCluster) -> Iterator[PseudoTerminal]:
+    with PseudoTerminal(
+        [*forked.command(), "ui", "-attach", "-port=0"], columns=200, rows=40, **site.variables
+    ) as terminal:
+        yield terminal
+
+
+def disagreements(site: BrokenCluster, document: dict, terminal: PseudoTerminal, monitor: Monitor) -> list[str]:
+    """Compare the displays with `why`. The web UI's backend sends the monitor's verdict."""
+    headline, command = headline_of(document), (document["Next"] or {}).get("Command", "")
+    _, status = run_on_terminal("cluster", "status", **site.variables)
+    verdicts = {"web UI": wait_until(monitor.latest).plain()}
+    if any(node.state() == RUNNING for node in site.cluster.nodes.values()):
+        verdicts["status page"] = wait_until(lambda: status_page(site), interval_s=0.2)
+    problems = [
+        f"{name}: {verdict}"
+        for name, verdict in verdicts.items()
+        if (verdict["headline"], verdict["tolerance"], (verdict["next"] or {}).get("command", ""))
+        != (headline, document["Tolerance"], command)
+    ]
+    if headline not in status or command not in status:
+        problems.append(f"cluster status: {status}")
+    terminal.wait_for("Healthy|Degraded|Outage|No leader|Stopped|Unknown")
+    if headline not in terminal.text:
+        problems.append(f"dashboard: {terminal.lines[0]}")
+    return problems
+
+
+def check_displays(site: BrokenCluster) -> dict:
+    """The displays aren't read at the same moment, and some faults keep causing elections, so try a few times."""
+    with dashboard(site) as terminal, Monitor(site.cluster) as monitor:
+        for _ in range(ATTEMPTS):
+            document = why(site)
+            if not (problems := disagreements(site, document, terminal, monitor)):
+                return document
+            site.transcript += problems
+    raise AssertionError("the displays disagree")
+
+
+def check_with_write(site: BrokenCluster, document: dict) -> None:
+    succeeded = site.write_succeeds()
+    site.transcript.append(f"the write {'succeeded' if succeeded else 'failed'}")
+    assert document["Writable"] in ("yes" if succeeded else "no", "unknown")
+    assert succeeded or document["Health"] != "healthy"
+
+
+def run_command(site: BrokenCluster, line: str) -> None:
+    for command in line.split(" && "):
+        if not command.startswith("raftsim "):
+            subprocess.run(shlex.split(command), check=True)
+        elif site.raftsim(command.removeprefix("raftsim ")).code:
+            return
+
+
+@pytest.mark.parametrize("seed", seeds())
+def test_next_step_leads_back_to_health(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("RAFTSIM_HOME", os.fspath(tmp_path))
+    with broken_cluster(seed, tmp_path) as site:
+        document = check_displays(site)
+        check_with_write(site, document)
+        for _ in range(MAX_STEPS):
+            if command := (document["Next"] or {}).get("Command"):
+                run_command(site, command)
+                assert all(site.cluster.nodes[name].state() == DEAD for name in site.removed)
+            document = why(site)
+            if document["Health"] == "healthy":
+                break
+        assert document["Health"] == "healthy"
+        assert site.write_succeeds()
+
+
+def test_generator_has_every_fault_of_the_catalog() -> None:
+    assert STEP_FAULTS.keys() <= COMMANDS.keys()
