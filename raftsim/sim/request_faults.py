@@ -124,6 +124,7 @@ class RequestFaults:
         self.choosers: list[Callable[[SeenRequest], None]] = []
         self._world = world
         self._count = 0
+        self._had_outage: set[str] = set()
         self._late: list[tuple[SeenRequest, Strike]] = []
 
     def arrive(self, server: str, method: str, target: str, message: Message, *, is_write: bool) -> SeenRequest:
@@ -131,6 +132,8 @@ class RequestFaults:
         world = self._world
         leader = world.leader()
         voters = self._running_voters(leader)
+        # A second outage of one server would add little during the first, and would act as one long outage after it.
+        voters.sort(key=self._had_outage.__contains__)
         self._count += 1
         request = SeenRequest(
             self._count,
@@ -239,6 +242,7 @@ class RequestFaults:
             return
         self._record(request, strike)
         row = world.faults.inject(fault)
+        self._had_outage.add(fault.server)
         outage = strike.outage = ServerOutage(fault, world.now)
 
         def record_end() -> None:

@@ -160,6 +160,16 @@ def test_pair_can_strike_one_request():
         simulate(main, faults=2)
 
 
+def test_second_outage_prefers_another_server():
+    async def main(cluster):
+        for _ in range(2):
+            send("GET", f"{cluster.address}/v1/status/leader")
+            await asyncio.sleep(15)
+
+    report = report_of(main, nodes=5, faults="1:kill-voter,2:kill-voter")
+    assert len(set(re.findall(r"(n\d) was down", report))) == 2
+
+
 def test_summary_says_what_was_left_out():
     assert summary_of(partial(poll, count=7), faults=1, max_runs=2).splitlines() == [
         "7 requests, 2 runs with one fault. Outages lasted up to 10 s.",
