@@ -15,6 +15,7 @@ class BackgroundThread:
         self._context = context
         self._turn = Lock()
         self._calls = 0  # the methods that are running, on any thread
+        self._has_missed_turn = False
         self._stopped = Event()
         self._thread: Thread | None = None
         self._error: Exception | None = None
@@ -34,6 +35,19 @@ class BackgroundThread:
                 if self._thread is None and not self._stopped.is_set() and self._context.has_background_work:
                     self._thread = Thread(target=self._run, name="raftsim background", daemon=True)
                     self._thread.start()
+            if self._has_missed_turn:  # A loop around a method that never waits, such as `holds`, leaves no gaps.
+                self._take_turn()
+
+    @contextmanager
+    def resumed(self) -> Iterator[None]:
+        """Inside `paused`, let the thread work while the method runs the test's own code."""
+        with self._turn:
+            self._calls -= 1
+        try:
+            yield
+        finally:
+            with self._turn:
+                self._calls += 1
 
     def finish(self) -> None:
         """Check the state that the test ended in, and stop. Raises the thread's error, but only once."""
@@ -58,7 +72,9 @@ class BackgroundThread:
 
     def _take_turn(self) -> None:
         with self._turn:
-            if self._error is None and not self._calls and self._context.has_background_work:
+            is_due = self._error is None and not self._stopped.is_set() and self._context.has_background_work
+            self._has_missed_turn = is_due and self._calls > 0
+            if is_due and not self._calls:
                 try:
                     self._context.pump()
                 except Exception as error:  # noqa: BLE001 - raised on the test's thread

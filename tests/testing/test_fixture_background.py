@@ -3,12 +3,14 @@
 import asyncio
 import time
 from contextlib import suppress
+from unittest.mock import Mock
 
 import pytest
 import requests
 
 from raftsim.scenario import Ended
 from raftsim.testing import simulate
+from raftsim.testing.background_thread import BackgroundThread
 from tests.polling import wait_until
 
 pytest_plugins = ["pytester"]
@@ -80,3 +82,27 @@ def test_live_background_fault_violates_always(pytester):
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*always {leader: one} no longer holds*"])
+
+
+@pytest.mark.live
+@pytest.mark.raftsim(nodes=1, in_process=True)
+def test_live_requests_continue_during_a_blocking_condition(raftsim_cluster):
+    url = f"{raftsim_cluster.address}/v1/vars"
+
+    def has_all_writes():
+        wait_until(lambda: len(requests.get(url, timeout=30).json()) == 5)
+        return True
+
+    raftsim_cluster.put({"count": 5, "keys": 5, "clients": 1}, wait=False)
+    raftsim_cluster.wait_until(has_all_writes)
+    raftsim_cluster.verify()
+
+
+def test_method_makes_up_for_a_turn_that_it_blocked():
+    context = Mock(has_background_work=True)
+    background = BackgroundThread(context)
+    background._thread = Mock()  # The test takes its place.
+    with background.paused():
+        background._take_turn()
+        context.pump.assert_not_called()
+    context.pump.assert_called_once()
