@@ -7,7 +7,7 @@ about: >
   A delayed duplicate of an old message doesn't truncate the log. The follower keeps the entries that it has
   acknowledged since then, which no other follower has. This also holds after the sender has been deposed.
 paper: "Raft section 5.3 (log replication), Figure 2: delete an existing entry only if it conflicts with a new one"
-
+needs: [virtual_time]
 cluster: {nodes: 3, election: [500ms, 1s]}
 settings: {max_append_entries: 1, stickiness: false}
 network: {reorder: false}

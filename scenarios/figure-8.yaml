@@ -8,7 +8,7 @@ about: >
   leader replaces it, so it must not be treated as committed until an entry from the leader's own term is. Clock jumps
   determine the candidates, and Appends are held back so that each server gets exactly what the figure shows.
 paper: "Raft section 5.4.2 (committing entries from previous terms), Figure 8; dissertation section 3.6.2"
-
+needs: [virtual_time]
 cluster: {nodes: 5, election: [500ms, 1s]}
 settings: {max_append_entries: 1, stickiness: false, fast_failover: false}
 

@@ -8,7 +8,7 @@ about: >
   A new leader commits an entry in its own term before it changes the membership. Asked to remove a server right after
   its election, it first makes sure that no earlier leader's change can resurface, and then removes the server.
 paper: "Ongaro, bug in single-server membership changes, raft-dev 2015; dissertation section 4.1"
-
+needs: [virtual_time]
 cluster: {nodes: 4, heartbeat: 100ms, election: [500ms, 1s], prevote: false}
 settings: {stickiness: false}
 network: {delay: 50ms}

@@ -13,24 +13,26 @@ cluster: {nodes: 3, acl: true}
 steps:
   - until: {leader: one}
   - operator: {put: /v1/acl/bootstrap}
-  # The response, which contains the secret, is discarded.
+    keep: {first: CreateIndex}
+  # The rest of the response, which contains the secret, is discarded.
   - operator: {get: /v1/operator/raft/configuration}
     status: 403
     body: Permission denied
 
   - operator: {put: /v1/acl/bootstrap}
     status: 400
-    body: "ACL bootstrap already done (reset index: 3)"
-  - operator: {put: /v1/acl/bootstrap, reset_file: 2}
+    body: "ACL bootstrap already done (reset index: ${first})"
+  - operator: {put: /v1/acl/bootstrap, reset_file: 1}
     status: 400
-    body: "Invalid bootstrap reset index (specified 2, reset index: 3)"
+    body: "Invalid bootstrap reset index (specified 1, reset index: ${first})"
   - operator:
       put: /v1/acl/bootstrap
-      reset_file: 3
+      reset_file: ${first}
       send: {BootstrapSecret: 5d1c4f6e-0b7a-4c35-9a4e-6f2f5c1e8b90}
-  - operator: {put: /v1/acl/bootstrap, reset_file: 3}
+    keep: {second: CreateIndex}
+  - operator: {put: /v1/acl/bootstrap, reset_file: "${first}"}
     status: 400
-    body: "Invalid bootstrap reset index (specified 3, reset index: 4)"
+    body: "Invalid bootstrap reset index (specified ${first}, reset index: ${second})"
 
   - operator: {get: /v1/operator/raft/configuration, token: 5d1c4f6e-0b7a-4c35-9a4e-6f2f5c1e8b90}
     body: {Servers: [{Leader: true}]}

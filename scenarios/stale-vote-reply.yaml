@@ -6,7 +6,7 @@ about: >
   Votes that arrive a term too late don't elect a leader. All of a candidate's votes are held back until it campaigns
   again in the next term. Then the old votes from a majority are delivered.
 paper: "Raft section 5.2 (leader election): at most one vote per term; section 5.1: replies from old terms are ignored"
-
+needs: [virtual_time]
 cluster: {nodes: 5, election: [500ms, 1s]}
 settings: {stickiness: false}
 

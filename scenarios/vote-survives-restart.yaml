@@ -7,7 +7,7 @@ about: >
   A server that crashes after voting doesn't vote again in the same term. After it restarts, it rejects another
   candidate's request, so the term has only one leader.
 paper: "Raft Figure 2 (votedFor is persistent); section 5.2 (at most one vote per term)"
-
+needs: [virtual_time]
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], prevote: false}
 settings: {stickiness: false, fast_failover: false}
 

@@ -17,6 +17,7 @@ class Need(StrEnum):
     READS_CONFIRM_LEADERSHIP = "reads_confirm_leadership"
 
     EXACT_TIMEOUTS = "exact_timeouts"
+    VIRTUAL_TIME = "virtual_time"  # This also rules out raftsim's own live servers.
 
     # Evidence that raftsim has to collect, because it can't see inside a product's servers.
     SNAPSHOT_INSTALL = "snapshot_install"

@@ -5,7 +5,7 @@ about: >
   A majority is not enough. An entry from an old term can be overwritten even though a majority has it, unless an entry
   from the leader's own term follows it. That's why a leader counts replicas only for entries from its own term.
 paper: "Raft section 5.4.2 (committing entries from previous terms), Figure 8"
-
+needs: [virtual_time]
 cluster: {nodes: 5, election: [500ms, 1s]}
 settings: {max_append_entries: 1, stickiness: false, fast_failover: false}
 

@@ -211,7 +211,8 @@ def test_output_shows_the_selected_servers() -> None:
 
 def test_simulator_only_settings_are_detected() -> None:
     text = "name: x\nsettings: {stickiness: false}\nnetwork: {loss: 1%}\ndisks: {save: [1s, 2s]}\nsteps: [{run: 1s}]\n"
-    assert only_simulated(parse(text, "x")) == ["settings.stickiness"]
+    assert only_simulated(parse(text, "x")) == []
+    assert only_simulated(parse(f"{text}needs: virtual_time", "x")) == ["needs: virtual_time"]
 
 
 REPRODUCER = "name: x\nviolates: something\nsteps:\n  - until: {leader: one}\n    as: first\n"

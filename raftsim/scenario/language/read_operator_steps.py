@@ -35,7 +35,7 @@ REQUEST: Final[dict[str, Schema]] = {
     "node": schemas.SELECTOR,
     "send": {"type": ["object", "array"]},
     "token": schemas.TEXT,
-    "reset_file": schemas.AMOUNT,
+    "reset_file": one_of(schemas.AMOUNT, schemas.TEXT),
     **{method: {"type": "string", "pattern": "^/v1/"} for method in METHODS},
 }
 
@@ -156,7 +156,7 @@ def request(block: Block, field: Field, names: Names) -> operator_actions.Operat
         target=spec.get(method, lambda value: _target(value, names), "/"),
         send=spec.get("send", lambda value: json.dumps(value.plain()), ""),
         token=spec.get("token", Field.text, ""),
-        reset_index=spec.get("reset_file", lambda value: value.integer(1, MAX_INDEX), 0),
+        reset_index=spec.get("reset_file", lambda value: _reset_index(value, names), "0"),
         status=block.get("status", lambda value: value.integer(100, 599), None),
         body=block.get("body", lambda value: _body(value, names), None),
         within_s=within(block),
@@ -177,6 +177,11 @@ def _target(field: Field, names: Names) -> str:
         raise field.problem(f"expected a path such as /v1/status/leader, got {field.show()}")
     _references(field, target, names)
     return target
+
+
+def _reset_index(field: Field, names: Names) -> str:
+    reference = REFERENCE.fullmatch(field.word)
+    return reference[0] if reference and names.is_kept(reference[1]) else str(field.integer(1, MAX_INDEX))
 
 
 def _body(field: Field, names: Names) -> Any:

@@ -4,6 +4,7 @@ from typing import Final
 
 from raftsim.faults.fault import Needs
 from raftsim.faults.request_menu import Delivery, Part
+from raftsim.products.needs import Need
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.selectors import ALL
 from raftsim.scenario.steps.fault_actions import Hold, InterceptStep
@@ -16,10 +17,7 @@ _POLLED_PATHS: Final = ("/v1/raftsim/status", "/v1/raftsim/events", "/v1/raftsim
 
 def only_simulated(scenario: Scenario) -> list[str]:
     """Return the scenario's keys that live servers don't support."""
-    keys = []
-    if not scenario.cluster.settings.stickiness:
-        # Without stickiness, election results depend on millisecond timing, which real machines can't guarantee.
-        keys.append("settings.stickiness")
+    keys = [f"needs: {Need.VIRTUAL_TIME}"] if Need.VIRTUAL_TIME in scenario.needs else []
     keys += [key for key, kind in fault_kinds(scenario).items() if kind.needs is Needs.SIMULATION]
     for step in all_steps(scenario.steps):
         action = step.action

@@ -1,6 +1,7 @@
 """Operator steps, which send requests to a server's operator API."""
 
 import json
+import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
@@ -404,7 +405,7 @@ class Operator:
     target: str
     send: str  # the JSON body, or "" for none
     token: str
-    reset_index: int  # contents of the reset file for a lost management token, or 0 if there's no file
+    reset_index: str  # the number or `${name}` for the reset file of a lost management token, or "0" for no file
     status: int | None
     body: Any  # the expected body for `response_matching.body_matches`, or None to accept any body
     within_s: float
@@ -454,7 +455,10 @@ async def call_operator(context: RunContext, name: str, step: Operator, *, wait:
     """Send the request to a server, and add it to the history. Returns None if there's no response yet."""
     target = expand_references(step.target, context, partial(quote, safe=""))
     body = expand_references(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
-    call = Call(step.method, target, body, step.token, step.reset_index)
+    reset_index = expand_references(step.reset_index, context)
+    if not re.fullmatch(r"[0-9]{1,19}", reset_index):
+        raise Ended(INVALID, f"operator {step.text}: 'reset_file' requires an index, but {step.reset_index} isn't one")
+    call = Call(step.method, target, body, step.token, int(reset_index))
     called = context.requests.timestamp()
     ticket = context.target.call(name, call)
     if wait:

@@ -24,7 +24,7 @@ from tests.polling import wait_until
 PASSES = "name: passes\nsteps:\n  - until: {leader: one}\n"
 VIOLATED = "name: violated\nsteps:\n  - until: {term: '> 90'}\n    within: 1s\n"
 VACUOUS = "name: vacuous\nsteps:\n  - heal: all\n"
-SIMULATED = "name: simulated\nsettings: {stickiness: false}\ndisks: {save: [1s, 2s]}\nsteps:\n  - run: 1s\n"
+SIMULATED = "name: simulated\nneeds: [virtual_time]\nsteps:\n  - run: 1s\n"
 
 
 @pytest.fixture
@@ -239,7 +239,7 @@ def test_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str])
         (["passes", "-live", "-slack=0.5"], "0.5 is not in the range"),
         (
             ["passes", "simulated", "-live"],
-            "scenarios/simulated.yaml: error: -live doesn't support settings.stickiness",
+            "scenarios/simulated.yaml: error: -live doesn't support needs: virtual_time",
         ),
     ],
 )

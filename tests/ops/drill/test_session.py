@@ -50,7 +50,7 @@ def test_scenario_without_faults_is_rejected(capsys: pytest.CaptureFixture[str])
 
 def test_simulator_only_scenario_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["drill", "figure-8"]) == 2
-    assert "virtual time for settings.stickiness" in capsys.readouterr().err
+    assert "virtual time for needs: virtual_time" in capsys.readouterr().err
     with pytest.raises(NoDrill, match="is a Python scenario"):
         cut_before_repair(parse("def scenario(c):\n    c.crash('n1')\n", "my.py"), 1.0)
 

@@ -381,7 +381,7 @@ def test_networks_zones_and_settings() -> None:
         ("eu", "us"): replace(network.model, delay=Normal(0.045, 0.003), bytes_per_s=2.5e6),
         ("eu", "eu"): replace(network.model, delay=Exponential(0.001)),
     }
-    assert only_simulated(scenario) == ["settings.stickiness"]
+    assert only_simulated(scenario) == []
 
 
 def test_latencies_can_be_set_for_an_empty_zone() -> None:

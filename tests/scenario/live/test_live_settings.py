@@ -7,9 +7,12 @@ import pytest
 
 from raftsim.network import disk_faults
 from raftsim.network.faults import Faults
-from raftsim.scenario import Cluster
+from raftsim.scenario import Cluster, Ended
+from raftsim.scenario.language.load import parse
 from raftsim.scenario.live.live_disk import LiveDisk
+from raftsim.scenario.runner import run_simulated
 from raftsim.sim.disk import DiskModel
+from tests.docs.pages import REPOSITORY
 from tests.replicated import quotas
 
 SECRET = "5d1c4f6e-0b7a-4c35-9a4e-6f2f5c1e8b90"
@@ -58,6 +61,29 @@ def test_deployed_version_runs_after_a_restart(raftsim_cluster):
     raftsim_cluster.wait_for_leader()
     raftsim_cluster.call(quotas.Extended.freeze, is_frozen=True).unwrap()
     raftsim_cluster.join(1)  # It only catches up if it runs the current version.
+
+
+def test_lost_token_is_replaced_after_an_extra_election():
+    text = (REPOSITORY / "scenarios/lost-management-token.yaml").read_text(encoding="utf-8")
+    text = text.replace("steps:\n", "steps:\n  - until: {leader: one}\n  - transfer: follower\n")
+    report = run_simulated(parse(text, "a.yaml"), 0, lambda _: None)
+    assert report.verdict == "pass", report.reason
+
+
+def test_reset_file_requires_an_index():
+    cluster = Cluster.simulated(cluster={"acl": True})
+    cluster.operator({"put": "/v1/acl/bootstrap"}, keep={"secret": "SecretID"})
+    with pytest.raises(Ended, match=r"requires an index, but \$\{secret\} isn't one"):
+        cluster.operator({"put": "/v1/acl/bootstrap", "reset_file": "${secret}"})
+
+
+@pytest.mark.parametrize("start", [WORLDS[0], WORLDS[2]])
+def test_healthy_leader_is_replaced_without_stickiness(start):
+    with start(cluster={"election": ["3s", "4s"], "heartbeat": "1s"}, settings={"stickiness": False}) as cluster:
+        cluster.until({"converged": True})
+        leader = cluster.leader
+        cluster.clock({"node": "follower", "jump": "1m"})
+        assert cluster.wait_for_leader(other_than=leader) != leader
 
 
 @pytest.mark.live
