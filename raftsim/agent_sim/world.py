@@ -432,8 +432,8 @@ class AgentWorld:
             self._record_fault("clog", *link, repr(duration_s))
             self.links.clogged_until[link] = self.now + duration_s
 
-    def end_clogs(self) -> None:
-        clogged = [link for link, until in self.links.clogged_until.items() if until > self.now]
+    def end_clogs(self, but: Collection[Link] = ()) -> None:
+        clogged = [link for link, until in self.links.clogged_until.items() if until > self.now and link not in but]
         self.clog_links(clogged, 0, may_shorten=True)
         self.links.clogged_arrivals.release()
 

@@ -146,7 +146,7 @@ class FixtureCluster(ClusterMethods):
             await self._check_requests()
         unreported = tuple(f"{text}: " for text in self._unreported_faults)
         messages = context.vacuous if self._scenario.requires_effects else []
-        return [message for message in messages if not message.startswith(unreported)]
+        return [message for message in messages if not message.startswith(unreported)] + context.unrepaired_servers()
 
     async def _check_requests(self) -> None:
         """Raise Ended only for a result that the test can't have caused."""

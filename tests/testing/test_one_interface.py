@@ -144,12 +144,32 @@ def test_clear_faults_reports_a_server_that_cannot_start():
         cluster.clear_faults()
         return cluster.status("n1")
 
-    assert in_both(clear, disks={"form": "bytes"}) == (None, None)
+    with pytest.warns(VacuousTestWarning, match="clear_faults: n1 failed to start: "):
+        assert in_both(clear, disks={"form": "bytes"}) == (None, None)
     lines = []
     cluster = Cluster.simulated(on_output=lines.append, disks={"form": "bytes"})
     cluster.wait_for_leader()
     clear(cluster)
     assert lines[-1].text.startswith("n1 failed to start: ")
+
+
+@pytest.mark.parametrize(
+    ("later", "verdict"),
+    [
+        ("{put: 1}", "vacuous"),
+        ("{restart: n1, starts: false}", "pass"),
+        ("{remove: n1}", "pass"),
+        ("{wipe: n1}, {clear_faults: true}", "pass"),
+    ],
+)
+def test_run_cannot_pass_without_a_server_that_it_meant_to_start(later, verdict):
+    steps = "{put: 3}, {disk: {node: n1, rot: 2}}, {crash: n1}, {clear_faults: true}, {until: {leader: one}}"
+    scenario = parse(
+        f"name: a\ndisks: {{form: bytes}}\nsteps: [{{until: {{leader: one}}}}, {steps}, {later}]", "a.yaml"
+    )
+    report = run_simulated(scenario, 0, lambda _: None)
+    assert report.verdict == verdict, report.reason
+    assert ("clear_faults: n1 failed to start: " in report.reason) == (verdict == "vacuous")
 
 
 def test_default_within_applies_to_requests_and_steps():

@@ -32,8 +32,8 @@ class Links(CuttableLinks, Protocol):
     def clog_links(self, links: Collection[Link], for_s: float, *, may_shorten: bool) -> None:
         """Hold back all messages on these links for `for_s` seconds, then deliver them."""
 
-    def end_clogs(self) -> None:
-        """End every clog now, and deliver the messages that it held back."""
+    def end_clogs(self, but: Collection[Link] = ()) -> None:
+        """End the clog on every link except those in `but`, and deliver the messages that it held back."""
 
 
 @dataclass(frozen=True)
@@ -144,9 +144,8 @@ class ClogLinks(LinkFault[Links]):
         world.clog_links(self.targets, self.for_s, may_shorten=self.may_shorten)
 
     @classmethod
-    def clear(cls, world: Links, _location: str, remaining: Sequence[AnyFault], /) -> None:
-        assert not remaining, "clogs are always cleared together"
-        world.end_clogs()
+    def clear(cls, world: Links, _location: str, remaining: Sequence[ClogLinks], /) -> None:
+        world.end_clogs(but={link for fault in remaining for link in fault.targets})
 
 
 @dataclass(frozen=True)

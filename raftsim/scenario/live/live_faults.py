@@ -109,10 +109,13 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines, Interceptions
             clogs[link] = until if may_shorten else max(until, clogs.get(link, until))
         self.fault_state.push({dst for _, dst in links}, "links")
 
-    def end_clogs(self) -> None:
+    def end_clogs(self, but: Pairs = ()) -> None:
+        kept = {self._link(src, dst) for src, dst in but}
         clogged = [name for name, desired in self._desired.items() if desired.clogs]
         for name in clogged:
-            self._desired[name].clogs.clear()
+            clogs = self._desired[name].clogs
+            for link in clogs.keys() - kept:
+                del clogs[link]
         self.fault_state.push(clogged, "links")
 
     def link_effects(self, pairs: Pairs, effects: Sequence[str]) -> list[int]:

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from raftsim.faults.fault import AnyFault, Effect, EffectCount
 from raftsim.faults.index import FaultIndex
+from raftsim.faults.kinds.disks import CorruptLog
 from raftsim.faults.kinds.links import Cut, Isolate, LinkChange, LinkFault
 from raftsim.faults.kinds.processes import Wipe
 from raftsim.faults.partition_shapes import Link
@@ -131,7 +132,7 @@ class EffectMonitor:
         changes_nothing = bool(watch.settings) and watch not in after
         watch.effect = _NO_CHANGE if changes_nothing else row.effect or watch.effect
         self.watches.append(watch)
-        if self._faults_expire or not isinstance(fault, Wipe):  # A restart doesn't bring back the wiped data.
+        if self._faults_expire or not isinstance(fault, Wipe | CorruptLog):  # No repair brings back the data.
             row.on_end = partial(self.finish, [watch])
         return row
 
@@ -148,7 +149,7 @@ class EffectMonitor:
     def is_redundant(self, cut: Cut) -> bool:
         """Return whether earlier faults have already cut all of these links.
 
-        Such a cut is redundant, because steps always heal all links together. Isolating a server after all the others
+        Such a cut is redundant, because `heal` ends all cuts together. Isolating a server after all the others
         is an exception, because it also separates that server from any that join later.
         """
         earlier = self.of(Cut)

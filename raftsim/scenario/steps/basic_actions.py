@@ -121,6 +121,8 @@ class Restart:
             context.no_effect(f"restart {self.server.text}: no selected server is down")
             context.announce("restart", self.server.text, selected)
             return
+        for name in servers:
+            context.failed_starts.pop(name, None)  # This step checks the result itself.
         with context.fault_table.timer(None):
             if self.peer_protocol is None:
                 context.target.restart(*servers)

@@ -8,7 +8,7 @@ from raftsim.faults.fault import AnyFault, ServerFault
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import ClogLinks, LinkFault
 from raftsim.faults.kinds.processes import Outage, Pause
-from raftsim.faults.table import FaultTable
+from raftsim.faults.table import ActiveFault, FaultTable
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID, VACUOUS
@@ -160,8 +160,10 @@ class ClearFaults:
         started = [name for name in restarted if context.target.is_up(name)]
         context.say(f"clear_faults: started {', '.join(started)}" if started else "clear_faults", verb="clear_faults")
         for name in restarted:
-            if name not in started:  # The cluster may work without it, and `restart` can require that it starts.
-                context.say(f"{name} failed to start: {context.target.halted(name)}")
+            context.failed_starts.pop(name, None)
+            if name not in started:  # The run continues, because a later step may rescue or remove the server.
+                context.failed_starts[name] = f"{name} failed to start: {context.target.halted(name)}"
+                context.say(context.failed_starts[name])
 
 
 def clear_all_but_outages(table: FaultTable[Any], kept: tuple[type[AnyFault], ...] = ()) -> None:
@@ -173,6 +175,9 @@ def clear_all_but_outages(table: FaultTable[Any], kept: tuple[type[AnyFault], ..
 
 
 def _clear_links(table: FaultTable[Any], kept: tuple[type[AnyFault], ...]) -> None:
-    rows = [row for row in table.of(LinkFault) if not isinstance(row.fault, kept)]
-    # Clogs end last, because a cut would drop the messages that they release.
-    table.clear(sorted(rows, key=lambda row: isinstance(row.fault, ClogLinks)))
+    table.clear(in_repair_order([row for row in table.of(LinkFault) if not isinstance(row.fault, kept)]))
+
+
+def in_repair_order(rows: list[ActiveFault]) -> list[ActiveFault]:
+    """Clogs end after cuts, which would drop the messages that they release. A server is repaired before it resumes."""
+    return sorted(rows, key=lambda row: (isinstance(row.fault, Pause), isinstance(row.fault, ClogLinks)))

@@ -17,6 +17,7 @@ from raftsim.faults.kinds.clocks import ClockFault
 from raftsim.faults.kinds.disks import CorruptLog, MisdirectWrite, SkipSyncs
 from raftsim.faults.kinds.links import Cut
 from raftsim.faults.kinds.processes import Outage, Pause, Wipe
+from raftsim.faults.table import ActiveFault
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.needs import Need
@@ -49,6 +50,7 @@ _BINDING: Final = " (as %s)"
 # A test's tasks and threads can run steps at the same time, so the state of the current step isn't in `RunContext`.
 _announced: Final[ContextVar[tuple[str, ...]]] = ContextVar("announced", default=())
 _skips_ineffective_steps: Final = ContextVar("skips_ineffective_steps", default=False)
+_injected_rows: Final[ContextVar[list[ActiveFault] | None]] = ContextVar("injected_rows", default=None)
 OnOutput = Callable[["Line"], None]
 OnState = Callable[
     [float, int, ObservedState], None
@@ -86,6 +88,9 @@ class RunContext:
         self.removal_count = 0
         self.unwanted: set[str] = set()  # removed servers that a product may add back without being asked
         self.vacuous: list[str] = []  # messages about faults that had no effect
+        self.failed_starts: dict[
+            str, str
+        ] = {}  # why `clear_faults` couldn't start a server, until a step deals with it
         self.holds: dict[str, Held] = {}
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
         self.snapshots: dict[str, SavedState] = {}
@@ -290,12 +295,16 @@ class RunContext:
     def inject(self, fault: AnyFault, text: str = "") -> None:
         """Inject a fault. If it has a `text`, its effect is reported when it's cleared or the run ends."""
         self.prepare_for(fault)
-        if not text:
-            self.fault_table.inject(fault)
-        elif isinstance(fault, Cut) and self.effects.is_redundant(fault):
+        if text and isinstance(fault, Cut) and self.effects.is_redundant(fault):
             self.vacuous.append(f"{text}: these links were already cut")
-        else:
-            self.effects.inject(fault, text)
+            return
+        row = self.effects.inject(fault, text) if text else self.fault_table.inject(fault)
+        if (rows := _injected_rows.get()) is not None:
+            rows.append(row)
+
+    def collecting_faults(self, rows: list[ActiveFault]) -> AbstractContextManager[object]:
+        """Return a block whose steps add their faults to `rows`, unlike those of other tasks and threads."""
+        return _injected_rows.set(rows)
 
     def prepare_for(self, fault: AnyFault) -> None:
         """Record what can't be observed once the fault has been injected."""
@@ -306,6 +315,7 @@ class RunContext:
         if not isinstance(fault, Outage):
             return
         name = fault.server
+        self.failed_starts.pop(name, None)
         self.effects.finish(self.effects.of(ClockFault, name))  # a server can't read its clock while it's down
         if (status := self._view.statuses.get(name)) is not None:
             self.server_groups.history.committed[name] = status["commit_index"] + status.get("index_offset", 0)
@@ -321,6 +331,14 @@ class RunContext:
             self.say(f"took effect: {fault}{times}")
         else:
             self.vacuous.append(f"{fault}: {no_effect_reason}")
+
+    def unrepaired_servers(self) -> list[str]:
+        """Return a message for each member that `clear_faults` left down. A run with one mustn't simply pass."""
+        return [
+            f"clear_faults: {problem}"
+            for name, problem in self.failed_starts.items()
+            if not self.target.is_up(name) and name not in self.server_groups.removed
+        ]
 
     def prepare_change(self, changes: tuple[tuple[str, str], ...]) -> Call:
         """Return the request for these (operation, server) pairs, and expect the additions among them."""

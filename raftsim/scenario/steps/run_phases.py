@@ -84,6 +84,7 @@ async def finish(context: RunContext, scenario: Scenario) -> None:
     context.effects.finish(context.effects.watches)
     if not scenario.requires_effects:
         context.vacuous.clear()
+    context.vacuous += context.unrepaired_servers()
     for name, results in context.server_groups.history.client_results.items():
         if not results.acked(0.0):
             context.vacuous.append(f"clients {name}: no operation was ever acknowledged")

@@ -10,10 +10,11 @@ from contextlib import contextmanager
 from random import Random
 from typing import Final
 
+from raftsim.faults.kinds.processes import Outage
 from raftsim.faults.request_menu import OUTAGE_S
-from raftsim.faults.table import ActiveFault, Repair
-from raftsim.scenario.language.write_faults import repair_step
+from raftsim.faults.table import ActiveFault
 from raftsim.scenario.language.yaml_output import Step
+from raftsim.scenario.steps.inject_and_repair import in_repair_order
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.testing.virtual.request_moments import RequestMoments
 from raftsim.virtual.failure import Failure
@@ -91,12 +92,18 @@ class ConcurrentFaults:
         return wait(lambda: self._requests.moments > seen or self._is_over, _IDLE_S)
 
     def _strike(self, step: Step) -> None:
-        table = self._context.fault_table
-        earlier = set(table.rows)
-        self._count += self._try_step(step)
-        self._injected += [row for row in table.rows if row not in earlier]
+        with self._context.collecting_faults(self._injected):
+            self._count += self._try_step(step)
 
     def _repair(self) -> None:
-        active = [row.fault for row in self._injected if row in self._context.fault_table.rows]
-        for repair in dict.fromkeys(Repair(fault.family, fault.location) for fault in active):
-            self._try_step(repair_step(repair))
+        """End only the steps' own faults. A step such as `heal` would also end the test's."""
+        table = self._context.fault_table
+        active = [row for row in self._injected if row in table.active]
+        outages = [row for row in active if isinstance(row.fault, Outage)]
+        if others := [row for row in active if row not in outages]:
+            self._context.say(f"injecting  ends {', '.join(dict.fromkeys(row.fault.label for row in others))}")
+            table.clear(in_repair_order(others))
+        for server in dict.fromkeys(row.fault.location for row in outages):
+            if set(outages).issuperset(table.of(Outage, server)):
+                self._try_step({"start": server})
+        table.forget(outages)

@@ -47,3 +47,39 @@ def test_invalid_step_fails_the_run():
 
     with pytest.raises(BadScenario, match="unknown step 'crsh'"):
         simulate(main)
+
+
+async def follows(cluster, name):
+    """Return whether a server gets a new write within a second."""
+    assert (await cluster.write("a", "b", via="n1")).ok
+    await asyncio.sleep(1)
+    return cluster.status(name)["commit_index"] == cluster.commit_index()
+
+
+@pytest.mark.parametrize("is_concurrent", [False, True])
+@pytest.mark.parametrize("fault", [{"cut": True}, {"clog": "1m"}, {"delay": "1m"}], ids=str)
+def test_only_the_blocks_own_link_faults_end(fault, is_concurrent):
+    async def main(cluster):
+        own, injected = ({"from": "n1", "to": name, **fault} for name in ("n4", "n5"))
+        if not is_concurrent:
+            cluster.link(own)
+        with cluster.injecting([{"link": injected}, {"run": "5s"}]):
+            await asyncio.to_thread(requests.get, f"{cluster.address}/v1/status/leader", timeout=1)
+            await asyncio.sleep(4)
+            if is_concurrent:
+                cluster.link(own)
+            assert not await follows(cluster, "n5")
+        return [await follows(cluster, name) for name in ("n4", "n5")]
+
+    assert simulate(main, cluster={"nodes": 5, "leader": "n1"}) == [False, True]
+
+
+def test_server_that_the_test_killed_stays_down():
+    async def main(cluster):
+        cluster.kill("n3")
+        with cluster.injecting([{"wipe": "n3"}, {"pause": "n2"}]):
+            await asyncio.to_thread(requests.get, f"{cluster.http_address('n1')}/v1/status/leader", timeout=1)
+            await asyncio.sleep(4)
+        return [name for name in cluster.names if cluster.status(name)]
+
+    assert simulate(main) == ["n1", "n2"]
