@@ -24,6 +24,7 @@ from raftsim.scenario.steps.run_report import Report
 from raftsim.scenario.tiers import tier_problem
 from raftsim.testing import simulate
 from tests.docs.tables import REFERENCE
+from tests.replicated import quotas
 
 # With these timeouts, a busy machine doesn't cause elections.
 HEAD = {"cluster": {"raft_protocol": 3, "election": ["2s", "3s"], "leader": "n1"}, "require_effects": False}
@@ -170,6 +171,28 @@ def test_cluster():
 
 def test_virtual_cluster():
     assert simulate(results_of_methods, **HEAD) == results_of_file()
+
+
+def test_deploy():
+    """The other rows need the default state machine."""
+    head = {"machine": quotas.Extended, "previous_machine": quotas.Quotas}
+
+    async def deploy(cluster):
+        results = []
+        for call in (
+            lambda: cluster.call(quotas.Extended.freeze, is_frozen=True),
+            lambda: cluster.deploy("all"),
+            lambda: cluster.restart(cluster.names),
+            cluster.wait_for_leader,
+            lambda: cluster.call(quotas.Extended.freeze, is_frozen=True),
+        ):
+            result = call()
+            results.append(await result if inspect.isawaitable(result) else result)
+        return results[0].ok, results[-1].ok
+
+    cluster = Cluster.simulated(**head)
+    cluster.wait_for_leader()
+    assert run_until_complete(deploy(cluster)) == simulate(deploy, **head) == (False, True)
 
 
 @pytest.mark.live
