@@ -3,13 +3,17 @@
 The file has fixed-size records, and a leader keeps rewriting its last one. So the file is current even if the server is
 killed. It's never synced, and only grows with each election and each outage. Times use `time.monotonic`, which is
 shared by all processes on a machine.
+
+A leader can't see that a follower's disk is stalled, so the scenario lists the stalls that it injects in a second file.
 """
 
 import asyncio
 import errno
+import json
 import os
 import struct
 import time
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
@@ -68,6 +72,8 @@ class LeadershipLog:
 
     def _save(self) -> None:
         now = self._now()
+        with suppress(OSError, ValueError):
+            self._watch.disks_stalled(now, json.loads(_stalls_path(self._path).read_bytes()))
         for period in self._watch.ended:
             self._write(_pack(period), is_final=True)
         self._watch.ended.clear()
@@ -91,6 +97,16 @@ class LeadershipLog:
             os.write(self._file, record)
         self._offset += _RECORD.size * is_final
         self._has_open_record = not is_final
+
+
+def write_stalls(log_path: Path, stalls: Mapping[str, float]) -> None:
+    """Tell the server with this log when each stalled disk works again, by server ID."""
+    with suppress(OSError):  # A measurement must not stop the scenario.
+        _stalls_path(log_path).write_text(json.dumps(stalls), encoding="utf-8")
+
+
+def _stalls_path(log_path: Path) -> Path:
+    return log_path.with_suffix(".stalls")
 
 
 def read_leadership_log(path: Path, name: str, running_at: float | None) -> tuple[list[WorkingPeriod], list[float]]:

@@ -3,8 +3,8 @@
 Events are stored in a ring buffer. When there are no clients, nothing is stored and an event costs almost nothing.
 
 A server that exceeds the message rate limit skips message events for the rest of that second. Responses that contain
-long lists are always skipped. Role, log, and commit events are never skipped. An idle server skips heartbeats and their
-replies, unless a client has requested them.
+long lists are always skipped. Role, log, and commit events are never skipped. An idle server skips most heartbeats and
+their replies, unless a client has requested them. The rounds that it keeps are whole, and show that the leader worked.
 """
 
 from collections import deque
@@ -26,6 +26,7 @@ LINGER_S: Final = 30.0  # How long recording continues after the last client lea
 RELAYS: Final = 256  # number of relayed requests whose causes are tracked
 TURN_S: Final = 0.002  # maximum gap between events in the same turn
 IDLE_S: Final = 1.0  # Time with only heartbeats and pings after which a server is considered idle.
+IDLE_ROUNDS: Final = 10  # An idle server keeps one in this many rounds of heartbeats.
 _MESSAGES: Final = frozenset(
     {events.SEND, events.DELIVER, events.DROP, events.DUPLICATE, events.REQUEST, events.OUTCOME, events.READ}
 )
@@ -56,6 +57,7 @@ class ServerEventBuffer:
             Callable[[], None], bool
         ] = {}  # each client's callback -> whether it wants all heartbeats
         self._last_active_at = 0.0  # time of the last event other than a heartbeat or ping
+        self._round = -1  # the round of the last recorded Append
         self._until = 0.0  # when recording stops if there are no clients
         self._causes = Causes(RELAYS)
         self._turn = 0.0  # start time of the current turn
@@ -102,12 +104,15 @@ class ServerEventBuffer:
         is_heartbeat = name == "AppendReply" or (name == "Append" and not subject.entries)
         if is_heartbeat:
             is_idle = now - self._last_active_at > IDLE_S
-            if is_idle and self._listeners and not any(self._listeners.values()):
+            is_kept = subject.round <= self._round or subject.round % IDLE_ROUNDS == 0
+            if is_idle and not is_kept and self._listeners and not any(self._listeners.values()):
                 return
         elif name != "Ping":
             self._last_active_at = now
         if kind in _MESSAGES and (self._is_busy(int(now)) or (kind == events.OUTCOME and _is_long(subject[1].value))):
             return
+        if name == "Append":
+            self._round = subject.round
         if kind == events.DELIVER:
             self._relayed = getattr(subject, "request", None)
         is_relayed = kind == events.REQUEST and subject[1] is self._relayed

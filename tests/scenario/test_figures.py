@@ -77,6 +77,42 @@ def test_stalled_disks_are_an_outage_without_an_election(servers, tier):
 
 
 @tiers
+@pytest.mark.parametrize(
+    ("head", "steps", "length_s"),
+    [
+        *(("", f"{{disk: {{node: {servers}, stall: 2s}}}}", 2) for servers in ("all", "leader", FOLLOWERS)),
+        ("", "{crash: follower:1}, {disk: {node: follower, stall: 2s}}", 2),
+        ("", "{disk: {node: all, stall: forever}}, {run: 1s}, {disk: {node: all, repair: true}}", 1),
+        ("cluster: {nodes: 1}", "{disk: {node: leader, stall: 2s}}", 2),
+        ("cluster: {raft_protocol: 3}", f"{{disk: {{node: {FOLLOWERS}, stall: 2s}}}}", 2),
+        ("cluster: {nodes: 5}", f"{{disk: {{node: {FOLLOWERS}, stall: 2s}}}}", 0),
+        ("", "{disk: {node: leader, stall: 30ms}}", 0),
+    ],
+)
+def test_stalled_quorum_counts_from_its_start_without_writes(head, steps, length_s, tier):
+    figures, fault_s = run(f"{steps}, {{run: 3s}}", f"require_effects: false\n{head}", tier)
+    assert len(figures.outages) == bool(length_s)
+    for outage in figures.outages:
+        assert (outage.start_s, outage.length_s) == pytest.approx((fault_s, length_s), abs=0.06)
+
+
+@pytest.mark.live
+def test_stalled_followers_are_an_outage_on_idle_live_servers():
+    with Cluster.launch(on="live", require_effects=False) as cluster:
+        leader = cluster.wait_for_leader()
+        assert cluster.write("a", "b").ok
+        cluster.disk([name for name in cluster.names if name != leader], stall="forever")
+        cluster.run("1s")
+        assert not cluster.figures().outages[-1].ended
+
+
+@tiers
+def test_wait_for_the_first_election_is_not_a_stall(tier):
+    report = run_simulated(parse(f"name: a\ntier: {tier}\nsteps: [{{put: 1}}]", "a.yaml"), 1, lambda _: None)
+    assert (report.figures.acknowledged_writes, report.figures.write_stall) == (1, None)
+
+
+@tiers
 @pytest.mark.parametrize("stall", STALLS)
 def test_every_recurring_stall_is_an_outage(stall, tier):
     figures, _ = run(f"{{repeat: 5, steps: [{stall}, {{run: 1s}}]}}", tier=tier)

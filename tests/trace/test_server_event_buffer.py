@@ -122,19 +122,22 @@ def test_relayed_request_is_caused_by_its_message(buffer: ServerEventBuffer, clo
 
 
 def test_idle_server_skips_heartbeats_unless_a_client_wants_them(buffer: ServerEventBuffer, clock: Clock) -> None:
-    def recorded(*entries: Entry) -> int:
+    def recorded(round: int, *entries: Entry) -> int:
         before = buffer.last
-        buffer.acts[SEND](Append(1, "n1", "n2", 1, 1, [*entries], commit=1, round=1))
-        buffer.acts[DELIVER](AppendReply(1, "n2", "n1", ok=True, index=1))
+        buffer.acts[SEND](Append(1, "n1", "n2", 1, 1, [*entries], commit=1, round=round))
+        buffer.acts[DELIVER](AppendReply(1, "n2", "n1", ok=True, index=1, round=round))
         return buffer.last - before
 
     buffer.follow(ignore_wakeup, heartbeats=False)
-    assert recorded() == 0
-    assert recorded(Entry(1, NOOP)) == recorded() == 2
+    assert recorded(1) == 0
+    assert recorded(1, Entry(1, NOOP)) == recorded(2) == 2
     clock.now_s += 2 * server_event_buffer.IDLE_S
-    assert recorded() == 0
+    late_reply = buffer.last + 1
+    buffer.acts[DELIVER](AppendReply(1, "n3", "n1", ok=True, index=1, round=2))
+    assert buffer.last == late_reply
+    assert [round for round in range(3, 42) if recorded(round)] == [10, 20, 30, 40]
     buffer.follow(lambda: None)
-    assert recorded() == 2
+    assert recorded(42) == 2
 
 
 def test_deeply_nested_query_is_reported_as_a_gap(buffer: ServerEventBuffer) -> None:

@@ -1,5 +1,7 @@
 """The web UI finds the same outages in a trace as `trace/timeline/` does."""
 
+import json
+
 import pytest
 
 from raftsim.bughunt.single_run.plan_runner import PlanRunner, swarm_of
@@ -65,3 +67,29 @@ def test_recurring_faults(tmp_path, fault):
     path = str(tmp_path / "trace.jsonl")
     run_traced(scenario_of(f"{{repeat: 4, steps: [{fault}, {{run: 1s}}]}}"), 1, lambda _: None, path)
     assert_same_outages(path)
+
+
+@pytest.mark.parametrize("tier", ["protocol", "agent"])
+@pytest.mark.parametrize("servers", ["all", "leader", "[follower:1, follower:2]"])
+def test_stalled_disks_without_writes(tmp_path, servers, tier):
+    path = str(tmp_path / "trace.jsonl")
+    steps = f"{{disk: {{node: {servers}, stall: 1s}}}}, {{run: 2s}}"
+    run_traced(scenario_of(steps, "require_effects: false", tier), 1, lambda _: None, path)
+    assert_same_outages(path)
+    assert len(page_output("outages", path)) == 1
+
+
+@pytest.mark.parametrize("cut_ms", range(0, 60, 20))
+@pytest.mark.parametrize(("then", "count"), [("{run: 1s}", 0), ("{isolate: leader}, {run: 2s}", 1)])
+def test_heartbeats_that_were_not_recorded_are_no_outage(tmp_path, cut_ms, then, count):
+    path = tmp_path / "trace.jsonl"
+    report = run_traced(scenario_of(f"{{run: 3s}}, {then}"), 1, lambda _: None, str(path))
+    header, *records, footer = map(json.loads, path.read_text().splitlines())
+    watched_s = report.step_starts[3][1]
+    unwatched = [each for each in records if watched_s - 2.5 + cut_ms / 1000 < each["time"] < watched_s - 0.001]
+    first_send = next(each for each in unwatched if each["kind"] == "send" and each["fields"]["type"] == "Append")
+    kept = [each for each in records if each is first_send or each not in unwatched]
+    kept = [{**each, "seq": seq, "cause": None} for seq, each in enumerate(kept, 1)]
+    path.write_text("".join(f"{json.dumps(line)}\n" for line in (header, *kept, {**footer, "events": len(kept)})))
+    assert_same_outages(str(path))
+    assert [outage["start_s"] > watched_s - 0.1 for outage in page_output("outages", str(path))] == [True] * count

@@ -14,6 +14,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode, write_atomically
 from raftsim.local_cluster.node_faults import EXIT_TIMEOUT_S, Sections, interceptions_in, send_faults, store_faults
+from raftsim.network.leadership_log import write_stalls
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 from raftsim.server.faults.fault_json import parse_model, plain_model
 from raftsim.server.faults.link_model import Link, NetworkModel
@@ -83,11 +84,22 @@ class LiveFaultState:
     def push(self, names: Collection[str], *sections: str) -> None:
         """Send the given sections of the desired faults to the given servers."""
         changes = {name: {section: self.desired[name].plain()[section] for section in sections} for name in names}
+        if "disk" in sections:
+            self._share_stalls()
         for name in names:  # A product's relays read every server's file, even if that server is paused or down.
             store_faults(self._cluster.nodes[name], changes[name])
         for name in names:
             if report := send_faults(self._cluster.nodes[name], changes[name], self._cluster.credentials):
                 self._reports[name] = report
+
+    def _share_stalls(self) -> None:
+        if not self.records_leadership:
+            return
+        nodes = self._cluster.nodes
+        disks = {nodes[name].plan.id: faults.disk for name, faults in self.desired.items() if name in nodes}
+        stalls = {id: disk["stalled_until"] for id, disk in disks.items() if "stalled_until" in disk}
+        for node in nodes.values():
+            write_stalls(node.leadership_path, stalls)
 
     def send(self, name: str, desired: Mapping[str, Any]) -> None:
         """Send a one-off request to a running server, and store the effect report that it returns.
@@ -104,6 +116,7 @@ class LiveFaultState:
 
     def write(self, name: str) -> None:
         """Write the faults to the file that the server reads on startup."""
+        self._share_stalls()
         node, sections = self._cluster.nodes[name], self.desired[name].plain()
         if self.settings is None:
             store_faults(node, sections)

@@ -4,6 +4,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Final
 
 from raftsim.trace import events
+from raftsim.trace.active_faults import ActiveFaults, FaultChange
 from raftsim.trace.events import Event
 from raftsim.trace.timeline.leader_watch import RESOLUTION_S, LeaderWatch, Window, WorkingPeriod
 from raftsim.trace.timeline.measurement import Leadership
@@ -42,13 +43,16 @@ class ClusterWatch:
         self._configs: dict[str, tuple[Collection[str], Collection[str]]] = {}
         self._commits: dict[str, int] = {}
         self._apply_s: dict[str, float] = {}
+        self._faults = ActiveFaults()
+        self._stalls: Mapping[str, float] = {}
+        self._names: dict[str, str] = {}  # by server ID
 
     def __call__(self, event: Event) -> None:
         if listener := self.listeners.get(event.kind):
             listener(event)
 
     def leadership(self, now: float) -> Leadership:
-        current = (watch.current(now) for watch in self.leaders.values())
+        current = [watch.current(now) for watch in self.leaders.values()]
         return Leadership((*self.ended, *filter(None, current)), self.elections, self._resolution_s)
 
     # The inputs that need more than one leader's watch
@@ -59,6 +63,7 @@ class ClusterWatch:
             self.elections += 1
             watch = self.leaders[name] = LeaderWatch(name, leader_id or name, term, self.ended.append)
             watch.configured(*self._configs.get(name, ((), ())))
+            watch.disk_stalled(now, self._stalled_until_s(watch.id, name))
 
     def configured(self, name: str, voters: Collection[str], outgoing: Collection[str]) -> None:
         self._configs[name] = voters, outgoing
@@ -85,10 +90,32 @@ class ClusterWatch:
         self.paused(now, name)
         self.leaders.pop(name, None)
 
-    def fault_injected(self, words: Sequence[str]) -> None:
+    def replied(self, name: str, id: str) -> None:
+        """Learn a follower's ID, because faults refer to it by name."""
+        self._names[id] = name
+
+    def acknowledged(self, now: float, watch: LeaderWatch, follower_id: str, round: int, match_index: int) -> None:
+        if not self._stalls or self._stalled_until_s(follower_id, self._names.get(follower_id, "")) <= now:
+            watch.acknowledged(now, follower_id, round, match_index)
+
+    def fault_injected(self, now: float, words: Sequence[str]) -> FaultChange:
         match tuple(words):
             case "slow apply", name, apply_s:
                 self._apply_s[name] = float(apply_s)
+        change = self._faults.note(now, words)
+        stalls = {fault.target[0]: fault.until for fault in self._faults.unrepaired if fault.name == "disk stall"}
+        self.disks_stalled(now, stalls)
+        return change
+
+    def disks_stalled(self, now: float, stalls: Mapping[str, float]) -> None:
+        """Replace the times until which disks are stalled. The keys are server names or IDs."""
+        if stalls != self._stalls:
+            self._stalls = stalls
+            for name, watch in self.leaders.items():
+                watch.disk_stalled(now, self._stalled_until_s(watch.id, name))
+
+    def _stalled_until_s(self, id: str, name: str) -> float:
+        return self._stalls.get(id, self._stalls.get(name, 0.0))
 
     # Listeners. A mutant's copy of the package has its own classes, so they compare the names of types.
 
@@ -111,14 +138,17 @@ class ClusterWatch:
         self.committed(event.time, event.node, event.subject.index)
 
     def _on_send(self, event: Event) -> None:
-        if event.node in self.leaders and type(message := event.subject).__name__ == "Append":
+        kind = type(message := event.subject).__name__
+        if kind == "AppendReply":
+            self.replied(event.node, message.src)
+        elif kind == "Append" and event.node in self.leaders:
             self.leaders[event.node].sent_heartbeat(event.time, message.round)
 
     def _on_deliver(self, event: Event) -> None:
         if event.node in self.leaders and type(reply := event.subject).__name__ == "AppendReply":
             watch = self.leaders[event.node]
             if reply.ok and reply.term == watch.term:
-                watch.acknowledged(event.time, reply.src, reply.round, reply.index)
+                self.acknowledged(event.time, watch, reply.src, reply.round, reply.index)
 
     def _on_request(self, event: Event) -> None:
         if event.node in self.leaders and type(event.subject[1]).__name__ == TRANSFER_REQUEST:
@@ -138,4 +168,4 @@ class ClusterWatch:
         self.stopped(event.time, event.node)
 
     def _on_fault(self, event: Event) -> None:
-        self.fault_injected(event.subject)
+        self.fault_injected(event.time, event.subject)

@@ -2,7 +2,8 @@
 
 A leader proves that it can commit by committing. With nothing to commit, it's enough that a quorum with an up-to-date
 log acknowledges a heartbeat. A period ends when the leader steps down or stops running, or when it waits too long for
-the next proof. No rule depends on the kind of fault, and simulated servers, live servers, and traces share this code.
+the next proof. Heartbeats don't use the disk, so they prove nothing about a server whose disk is known to be stalled.
+Simulated servers, live servers, and traces share this code.
 """
 
 from collections import deque
@@ -15,6 +16,9 @@ RESOLUTION_S: Final = 0.1  # A shorter wait for a proof is ordinary latency.
 _SLOWDOWN: Final = 2.0  # On a slow network or disk, so is a wait of up to this many times the recent latency.
 _LATENCIES: Final = 3  # With the median of three, a single stall doesn't count as the usual latency.
 _PENDING_ROUNDS: Final = 4096
+_SKIPPED_ROUNDS: Final = (
+    4  # A leader skips a round for each snapshot that it starts to send. A larger gap is in the trace.
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +57,7 @@ class LeaderWatch:
     def __init__(self, name: str, id: str, term: int, on_end: Callable[[WorkingPeriod], None]) -> None:
         self.term = term
         self._name = name
-        self._id = id
+        self.id = id
         self._on_end = on_end
         self._quorums: list[Collection[str]] = []
         self._commit = 0
@@ -68,6 +72,8 @@ class LeaderWatch:
         self._entries: deque[tuple[int, float]] = deque()  # each uncommitted write's last index and time
         self._rounds: deque[tuple[int, float]] = deque(maxlen=_PENDING_ROUNDS)  # unconfirmed, with their start times
         self._last_round = -1
+        self._last_round_s = 0.0
+        self._stalled_until_s: float | None = None  # when the leader's own disk works again, if it's stalled
         self._acknowledged: dict[str, int] = {}  # each follower's latest round
         self._transfers: set[int] = set()  # pending requests, during which the leader accepts no writes
         self._commit_latencies_s: deque[float] = deque(maxlen=_LATENCIES)
@@ -77,12 +83,14 @@ class LeaderWatch:
         self._quorums = [half for half in (voters, outgoing) if half]
 
     def appended(self, now: float, last_index: int) -> None:
+        self._end_stall(now)
         if self._last_round < 0 and self._waiting_since_s == inf:
             self._proven_s = now  # There are no heartbeats, so the last proof may be arbitrarily old.
         self._entries.append((last_index, now))
         self._wait(now)
 
     def committed(self, now: float, index: int) -> None:
+        self._end_stall(now)
         self._commit = index
         self._rounds.clear()
         appended_s = None
@@ -95,7 +103,11 @@ class LeaderWatch:
 
     def sent_heartbeat(self, now: float, round: int) -> None:
         if round > self._last_round:
-            self._last_round = self._acknowledged[self._id] = round
+            self._end_stall(now)
+            if 0 <= self._last_round < round - _SKIPPED_ROUNDS and now - self._last_round_s > RESOLUTION_S:
+                self._skip_unrecorded_rounds(now)
+            self._last_round = self._acknowledged[self.id] = round
+            self._last_round_s = now
             self._rounds.append((round, now))
             self._wait(now)
             self._confirm_rounds(now)  # A sole voter needs no replies.
@@ -106,19 +118,28 @@ class LeaderWatch:
             self._confirm_rounds(now)
 
     def transfer_requested(self, now: float, number: int) -> None:
-        if self._waiting_since_s == inf:
-            self._proven_s = now
         self._transfers.add(number)
-        self._wait(now)
+        self._block(now)
 
     def request_ended(self, now: float, number: int) -> None:
         if number in self._transfers:
             self._transfers.remove(number)
-            if self._commit and not (self._entries or self._rounds or self._transfers):
+            if self._commit and not self._is_waiting:
                 self._prove(now, now)
+
+    def disk_stalled(self, now: float, until_s: float) -> None:
+        """Record when the leader's own disk works again. A time that has passed means that it works now."""
+        self._end_stall(now)
+        if until_s > now:
+            self._stalled_until_s = until_s
+            self._block(now)
+        elif self._stalled_until_s is not None:
+            self._stalled_until_s = now
+            self._end_stall(now)
 
     def stopped(self, when: Window, grace_s: float = 0.0) -> None:
         """Record that the server stepped down, exited, or stopped running for a while."""
+        self._end_stall(when.earliest_s)
         if self._start is not None:
             self._on_end(self._period(self._start, when, grace_s, is_open=False))
             self._was_steady = min(self._waiting_since_s, when.earliest_s) - self._start.latest_s > RESOLUTION_S
@@ -129,21 +150,54 @@ class LeaderWatch:
 
     def current(self, now: float) -> WorkingPeriod | None:
         """Return the period that `on_end` hasn't received yet, if there is one."""
+        self._end_stall(now)
         if self._start is None:
             return None
         return self._period(self._start, Window(now, now), 0.0, is_open=True)
+
+    @property
+    def _is_blocked(self) -> bool:
+        """Whether the leader needs more than an acknowledged heartbeat to prove that it can commit."""
+        return bool(self._entries or self._transfers) or self._stalled_until_s is not None
+
+    @property
+    def _is_waiting(self) -> bool:
+        return bool(self._rounds) or self._is_blocked
+
+    def _block(self, now: float) -> None:
+        if self._waiting_since_s == inf:
+            self._proven_s = now
+        self._wait(now)
+
+    def _end_stall(self, now: float) -> None:
+        """Catch up with a stall that has expired, which no event announces."""
+        until_s = self._stalled_until_s
+        if until_s is not None and until_s <= now:
+            self._stalled_until_s = None
+            if self._start is not None and not self._is_waiting:
+                self._prove(until_s, until_s)
+
+    def _skip_unrecorded_rounds(self, now: float) -> None:
+        """A live server's trace omits heartbeats while no one watches. Their absence isn't a wait."""
+        self._rounds.clear()
+        if not self._is_blocked:
+            self._waiting_since_s = inf
+        elif self._entries and not self._transfers and self._stalled_until_s is None:
+            self._waiting_since_s = max(self._waiting_since_s, self._entries[0][1])
+        self._proven_s = min(self._waiting_since_s, now)
 
     def _wait(self, now: float) -> None:
         if now < self._waiting_since_s:
             self._waiting_since_s = now
 
     def _confirm_rounds(self, now: float) -> None:
+        self._end_stall(now)
         previous_s = sent_s = None
         while self._rounds and self._has_quorum(self._rounds[0][0]):
             previous_s, sent_s = sent_s, self._rounds.popleft()[1]
         if sent_s is None:
             return
-        if self._commit and not (self._entries or self._transfers):
+        if self._commit and not self._is_blocked:
             # If the previous round was lost, the leader may have recovered at any time since then.
             self._prove(now if previous_s is None else previous_s, now)
         if now - self._waiting_since_s <= self._patience_s():  # Otherwise, a stall's backlog would excuse the stall.
@@ -170,7 +224,7 @@ class LeaderWatch:
             self._recovered_s = now if self._was_steady else -inf
         self._resumed_s = inf
         self._proven_s = self._last_proof_s = now
-        self._waiting_since_s = now if self._entries or self._rounds or self._transfers else inf
+        self._waiting_since_s = now if self._is_waiting else inf
 
     def _period(self, start: Window, until: Window, grace_s: float, *, is_open: bool) -> WorkingPeriod:
         """Return the period up to `until`, or up to the last proof if the next one was overdue or never came."""

@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 
 from raftsim.trace import events
-from raftsim.trace.active_faults import ActiveFaults
 from raftsim.trace.record import Record
 from raftsim.trace.timeline.cluster_watch import STOPS, TRANSFER_REQUEST, ClusterWatch
 from raftsim.trace.timeline.figures import Figures, InjectedFault
@@ -17,7 +16,6 @@ class TraceFigures:
 
     def __init__(self) -> None:
         self._cluster = ClusterWatch()
-        self._faults = ActiveFaults()
         self._interventions: list[Intervention] = []
 
     def note(self, record: Record) -> None:
@@ -42,17 +40,18 @@ class TraceFigures:
                 self._add(now, None)
             case events.FAULT:
                 self._note_fault(now, fields)
+            case events.SEND if fields["type"] == "AppendReply":
+                self._cluster.replied(name, fields["src"])
             case kind if kind in STOPS:
                 self._cluster.stopped(now, name)
             case _ if watch := self._cluster.leaders.get(name):
-                _note_leader_event(watch, record)
+                _note_leader_event(self._cluster, watch, record)
 
     def result(self, end_s: float, writes: Sequence[TimedRequest] = ()) -> Figures:
         return measure(self._cluster.leadership(end_s), self._interventions, writes, end_s)
 
     def _note_fault(self, now: float, words: Sequence[str]) -> None:
-        self._cluster.fault_injected(words)
-        started, ended = self._faults.note(now, words)
+        started, ended = self._cluster.fault_injected(now, words)
         if started is not None:
             self._add(now, InjectedFault(started.name, started.target[0] if len(started.target) == 1 else "", now))
         elif ended:
@@ -62,13 +61,13 @@ class TraceFigures:
         self._interventions.append(Intervention(Window(now, now), fault))
 
 
-def _note_leader_event(watch: LeaderWatch, record: Record) -> None:
+def _note_leader_event(cluster: ClusterWatch, watch: LeaderWatch, record: Record) -> None:
     now = record.time
     match record.kind, record.fields:  # Other implementations' messages have no rounds.
         case events.SEND, {"type": "Append", "round": int(round)}:
             watch.sent_heartbeat(now, round)
         case events.DELIVER, {"type": "AppendReply", "ok": True, "round": int(round), "term": watch.term}:
-            watch.acknowledged(now, record.fields["src"], round, record.fields["index"])
+            cluster.acknowledged(now, watch, record.fields["src"], round, record.fields["index"])
         case events.WRITE, {"first_index": first_index, "entries": entries} if entries:
             watch.appended(now, first_index + len(entries) - 1)
         case events.REQUEST, [number, request] if request["type"] == TRANSFER_REQUEST:

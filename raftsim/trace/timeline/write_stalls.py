@@ -2,7 +2,7 @@
 
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 from typing import Final
 
@@ -55,17 +55,19 @@ def longest_stall(
 
     A client that sends nothing isn't waiting. But once a write has failed during an outage, the stall continues until
     that outage ends, because a retry would have failed too. A read that an outage holds up also keeps its client from
-    writing. `outages` has their start and end times, in order.
+    writing. `outages` has their start and end times, in order. A request from before `start_s` is waiting for the first
+    election, so it only counts once an outage holds it up.
     """
     writes = [request for request in requests if request.is_write]
     successes = sorted(write.returned_s for write in writes if write.ended == OK and write.returned_s is not None)
     held_up = [read for read in requests if not read.is_write and _outage_during(read, outages)]
     stalls = []
     position = 0
-    for since_s, until_s in _waiting_periods(writes + held_up, end_s, outages):
+    waiting = [*_after_first_election(writes + held_up, start_s, outages)]
+    for since_s, until_s in _waiting_periods(waiting, end_s, outages):
         if until_s <= start_s:
             continue
-        previous_s = max(since_s, start_s)
+        previous_s = since_s
         while position < len(successes) and (success_s := successes[position]) <= until_s:
             position += 1
             if success_s >= previous_s:
@@ -77,6 +79,16 @@ def longest_stall(
         return None
     lasted_s, since_s, ended = max(stalls, key=lambda stall: stall[0])
     return WriteStall(since_s, lasted_s, ended)
+
+
+def _after_first_election(
+    requests: Sequence[TimedRequest], start_s: float, outages: Sequence[tuple[float, float]]
+) -> Iterator[TimedRequest]:
+    for request in requests:
+        if request.called_s >= start_s:
+            yield request
+        elif _outage_during(request, outages):
+            yield replace(request, called_s=max(start_s, outages[0][0]))
 
 
 def _waiting_periods(

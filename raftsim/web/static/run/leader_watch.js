@@ -12,6 +12,7 @@ export const RESOLUTION_S = 0.1;
 const SLOWDOWN = 2;
 const LATENCIES = 3;
 const PENDING_ROUNDS = 4096;
+const SKIPPED_ROUNDS = 4;
 
 export class LeaderWatch {
   /** @type {string[][]} */
@@ -30,6 +31,9 @@ export class LeaderWatch {
   /** @type {{round: number, time: number}[]} */
   #rounds = [];
   #lastRound = -1;
+  #lastRoundAt = 0;
+  /** @type {number | null} */
+  #stalledUntil = null;
   /** @type {Map<string, number>} */
   #acknowledged = new Map();
   /** @type {Set<number>} */
@@ -49,6 +53,7 @@ export class LeaderWatch {
 
   /** @param {number} now @param {number} index */
   appended(now, index) {
+    this.#endStall(now);
     if (this.#lastRound < 0 && this.#waitingSince === Infinity) this.#provenAt = now;
     this.#entries.push({ index, time: now });
     this.#wait(now);
@@ -56,6 +61,7 @@ export class LeaderWatch {
 
   /** @param {number} now @param {number} index */
   committed(now, index) {
+    this.#endStall(now);
     this.#commit = index;
     this.#rounds = [];
     let entry;
@@ -67,7 +73,11 @@ export class LeaderWatch {
   /** @param {number} now @param {number} round */
   sentHeartbeat(now, round) {
     if (round <= this.#lastRound) return;
+    this.#endStall(now);
+    const hasGap = this.#lastRound >= 0 && this.#lastRound < round - SKIPPED_ROUNDS;
+    if (hasGap && now - this.#lastRoundAt > RESOLUTION_S) this.#skipUnrecordedRounds(now);
     this.#lastRound = round;
+    this.#lastRoundAt = now;
     this.#acknowledged.set(this.id, round);
     append(this.#rounds, { round, time: now }, PENDING_ROUNDS);
     this.#wait(now);
@@ -83,9 +93,20 @@ export class LeaderWatch {
 
   /** @param {number} now @param {number} number */
   transferRequested(now, number) {
-    if (this.#waitingSince === Infinity) this.#provenAt = now;
     this.#transfers.add(number);
-    this.#wait(now);
+    this.#block(now);
+  }
+
+  /** Record when the leader's own disk works again. @param {number} now @param {number} until */
+  diskStalled(now, until) {
+    this.#endStall(now);
+    if (until > now) {
+      this.#stalledUntil = until;
+      this.#block(now);
+    } else if (this.#stalledUntil !== null) {
+      this.#stalledUntil = now;
+      this.#endStall(now);
+    }
   }
 
   /** @param {number} now @param {number} number */
@@ -115,6 +136,7 @@ export class LeaderWatch {
 
   /** Return the period that `onEnd` hasn't received yet. @param {number} now @returns {WorkingPeriod | null} */
   current(now) {
+    this.#endStall(now);
     if (!this.#start) return null;
     const isOpen = !this.#isOverdue(now);
     /** @type {Window} */
@@ -123,8 +145,35 @@ export class LeaderWatch {
     return { leader: this.name, start: this.#start, end, isOpen, grace_s: isOpen ? 0 : this.#patience(), certainUntil };
   }
 
+  get #isBlocked() {
+    return this.#entries.length + this.#transfers.size > 0 || this.#stalledUntil !== null;
+  }
+
   get #isWaiting() {
-    return this.#entries.length + this.#rounds.length + this.#transfers.size > 0;
+    return this.#rounds.length > 0 || this.#isBlocked;
+  }
+
+  /** @param {number} now */
+  #block(now) {
+    if (this.#waitingSince === Infinity) this.#provenAt = now;
+    this.#wait(now);
+  }
+
+  /** @param {number} now */
+  #endStall(now) {
+    const until = this.#stalledUntil;
+    if (until === null || until > now) return;
+    this.#stalledUntil = null;
+    if (this.#start && !this.#isWaiting) this.#prove(until, until);
+  }
+
+  /** @param {number} now */
+  #skipUnrecordedRounds(now) {
+    this.#rounds = [];
+    if (!this.#isBlocked) this.#waitingSince = Infinity;
+    else if (this.#entries.length && !this.#transfers.size && this.#stalledUntil === null)
+      this.#waitingSince = Math.max(this.#waitingSince, this.#entries[0].time);
+    this.#provenAt = Math.min(this.#waitingSince, now);
   }
 
   /** @param {number} now */
@@ -134,12 +183,13 @@ export class LeaderWatch {
 
   /** @param {number} now */
   #confirmRounds(now) {
+    this.#endStall(now);
     let previous;
     let latest;
     while (this.#rounds.length && this.#hasQuorum(this.#rounds[0].round))
       [previous, latest] = [latest, this.#rounds.shift()];
     if (!latest) return;
-    if (this.#commit && !this.#entries.length && !this.#transfers.size) this.#prove(previous?.time ?? now, now);
+    if (this.#commit && !this.#isBlocked) this.#prove(previous?.time ?? now, now);
     if (!this.#isOverdue(now)) append(this.#roundLatencies, now - latest.time, LATENCIES);
   }
 

@@ -14,6 +14,7 @@ import { LeaderWatch, RESOLUTION_S } from "./leader_watch.js";
 
 const NOT_FAULTS = new Set("add ask change held note operator reads request restart say transfer".split(" "));
 const REPAIR = /^(heal\b|disk \S+ (repair|mend|slow 1(\.0)?)$|dns \S+ repair$|clock \S+ 1(\.0)? 0(\.0)?$)/;
+const DISK_REPLACEMENTS = new Set(["attach disk", "stale data", "wipe"]);
 const TURNED_OFF = /^(?!disk |dns |clock |hold ).* (0|0\.0|None)$/;
 
 export class Leadership {
@@ -29,6 +30,10 @@ export class Leadership {
   #commits = new Map();
   /** How long each slow server takes to apply an entry. @type {Map<string, number>} */
   #applyTimes = new Map();
+  /** When each stalled disk works again. @type {Map<string, number>} */
+  #stalls = new Map();
+  /** The followers' names, by ID. @type {Map<string, string>} */
+  #names = new Map();
   /** @type {number[]} */
   #faultTimes = [];
   /** @type {number[]} */
@@ -65,7 +70,8 @@ export class Leadership {
       this.#repairTimes.push(time);
     } else if (kind === "fault") this.#noteFault(fields);
     else if (kind === "crash" || kind === "halt" || kind === "error") this.#stop(node);
-    else if (watch) noteLeaderEvent(watch, time, kind, fields);
+    else if (kind === "send" && fields.type === "AppendReply") this.#names.set(fields.src, node);
+    else if (watch && !(kind === "deliver" && this.#isStalled(fields.src))) noteLeaderEvent(watch, time, kind, fields);
   }
 
   /** Discard what ended before this time, except for the start of an outage that lasted beyond it. @param {number} time */
@@ -81,7 +87,24 @@ export class Leadership {
   #elect(name, id, term) {
     const watch = new LeaderWatch(name, id, term, (period) => this.#ended.push(period));
     watch.quorums = this.#quorums.get(name) ?? [];
+    watch.diskStalled(this.#now, this.#stalls.get(name) ?? 0);
     this.#leaders.set(name, watch);
+  }
+
+  /** @param {string} id */
+  #isStalled(id) {
+    return (this.#stalls.get(this.#names.get(id) ?? id) ?? 0) > this.#now;
+  }
+
+  /** @param {string[]} words */
+  #noteStall([family, name, change, length]) {
+    if (family === "disk" && change === "stall") {
+      const until = length === "inf" ? Infinity : this.#now + Number(length);
+      this.#stalls.set(name, Math.max(until, this.#stalls.get(name) ?? 0));
+    } else if (family === "disk" ? change === "repair" || change === "mend" : DISK_REPLACEMENTS.has(family))
+      this.#stalls.delete(name);
+    else return;
+    this.#leaders.get(name)?.diskStalled(this.#now, this.#stalls.get(name) ?? 0);
   }
 
   /** @param {string} name */
@@ -111,6 +134,7 @@ export class Leadership {
   #noteFault(words) {
     if (words[0] === "slow apply") this.#applyTimes.set(words[1], Number(words[2]));
     if (NOT_FAULTS.has(words[0])) return;
+    this.#noteStall(words);
     const text = words.join(" ");
     (REPAIR.test(text) || TURNED_OFF.test(text) ? this.#repairTimes : this.#faultTimes).push(this.#now);
   }
