@@ -15,6 +15,7 @@ from raftsim.trace.events import (
     ERROR,
     FAULT,
     HALT,
+    NEW_HISTORY,
     OUTCOME,
     REQUEST,
     SEND,
@@ -28,16 +29,18 @@ _ALWAYS_TRACED: Final = frozenset({FAULT, ERROR, HALT, WIPE})
 
 
 class TracedEvents:
-    """An observer that passes events on to `observers`, with two changes.
+    """An observer that passes events on to `observers`, with three changes.
 
     - Traces match messages by identity, so a decoded message is replaced with the equal one that was sent.
     - A trace follows one cluster, so it omits servers that have no cluster yet or that start in an abandoned history.
+    - A NEW_HISTORY note announces each history after the first.
     """
 
     def __init__(self, invariants: Invariants, observers: Iterable[Observer]) -> None:
         self._invariants = invariants
         self._observers = list(observers)
         self._abandoned: set[str] = set()
+        self._histories = max(1, len(invariants.histories))
         self._sent: defaultdict[tuple[str, str], deque[Any]] = defaultdict(_recent)  # by link
         self._requests: defaultdict[str, deque[Any]] = defaultdict(_recent)  # by host
         self._hosts: dict[str, str] = {}  # by server ID
@@ -47,6 +50,9 @@ class TracedEvents:
     def __call__(self, event: Event) -> None:
         if event.kind == START:
             self._on_start(event.node)
+            if len(self._invariants.histories) > self._histories:
+                self._histories = len(self._invariants.histories)
+                self(Event(event.time, "", FAULT, NEW_HISTORY))
         is_member = event.node not in self._abandoned and self._invariants.checkers_of(event.node) is not None
         if is_member or event.kind in _ALWAYS_TRACED:
             traced = Event(event.time, event.node, event.kind, self._subject(event))

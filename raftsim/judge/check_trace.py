@@ -1,12 +1,13 @@
 """Check the Raft invariants and the client history in a trace."""
 
 import re
+from collections import defaultdict
 from dataclasses import dataclass
 from math import inf
 from typing import Final
 
 from raftsim.check.all_checkers import INVARIANTS
-from raftsim.check.client_history.verdict import VIOLATED
+from raftsim.check.client_history.verdict import OK, VIOLATED
 from raftsim.check.commitment import Durability
 from raftsim.check.expected_state import Limits
 from raftsim.check.queues import BoundedQueues
@@ -21,6 +22,7 @@ from raftsim.trace.file import BadTrace, Header, TraceReader
 LACKS_FACTS: Final = "because the trace doesn't include the data they need"
 LACKS_LIMITS: Final = "because the trace doesn't record the run's limits"
 _AGENT_PLAN: Final = re.compile(r"(?=.*^schema: *.?raftsim\.swarm-plan/).*^tier: *.?agent", re.DOTALL | re.MULTILINE)
+_BEFORE_0_7: Final = re.compile(r"0\.[0-6]\.")  # These versions don't announce a new history.
 _GRADER_SOURCE: Final = re.compile(r".*\.py|-exec=.*", re.DOTALL)  # matches the `file` header in a `raftsim test` trace
 
 
@@ -49,13 +51,13 @@ class InvariantResults:
 
 def check_trace(trace: TraceReader) -> tuple[Clients | None, InvariantResults]:
     """Return the client history result and the invariant results. Raises BadTrace."""
-    requests = Requests()
+    requests: defaultdict[int, Requests] = defaultdict(Requests)  # by cluster
     end_s = 0.0
     header = trace.header
-    if _AGENT_PLAN.match(header.scenario):
+    if _AGENT_PLAN.match(header.scenario) and _BEFORE_0_7.match(header.version):
         raise BadTrace(
-            f"{trace.path}:1: error: a swarm run in the agent tier can span several clusters, which a trace doesn't "
-            "tell apart. Use 'raftsim replay' to check the run again"
+            f"{trace.path}:1: error: a swarm run in the agent tier can span several clusters, which a trace from "
+            "before 0.7.0 doesn't tell apart. Use 'raftsim replay' to check the run again"
         )
     limits = _limits(header)
     merged = bool(header.version) and not header.file
@@ -67,8 +69,8 @@ def check_trace(trace: TraceReader) -> tuple[Clients | None, InvariantResults]:
     watched = [rule for rule in known if rule.name in header.rules] or known
     run = RecordedRun(trace.path, header.servers, limits, merged=merged, rules=watched)
     for record in trace:
-        requests.note(record)
         run.note(record)
+        requests[run.cluster_of(record.node)].note(record)
         end_s = record.time
     complete = bool(limits or is_grader_trace) and not run.unknown
     originally_checked = {} if limits else trace.ending.judged
@@ -87,7 +89,8 @@ def check_trace(trace: TraceReader) -> tuple[Clients | None, InvariantResults]:
     reason = run.unknown or (LACKS_FACTS if unchecked else "")
     if limits and not reason and not (header.uncommitted_bytes and header.command_bytes and header.pending_requests):
         unchecked, reason = [BoundedQueues.name], LACKS_LIMITS
-    clients = requests.result(end_s, decode_command, complete=complete)
+    results = [each.result(end_s, decode_command, complete=complete) for each in requests.values()]
+    clients = _worst([result for result in results if result])
     # The run could see more than its trace shows, so a violation that it reported stands.
     reported = violation_in(trace.ending.reason, end_s)
     first = first or reported
@@ -103,6 +106,14 @@ def check_trace(trace: TraceReader) -> tuple[Clients | None, InvariantResults]:
         unchecked=unchecked,
         unchecked_reason=reason if unchecked else "",
     )
+
+
+def _worst(results: list[Clients]) -> Clients | None:
+    """Return the first cluster's result with a violation, or else one that's undecided, or else the last one."""
+    if not results:
+        return None
+    failed = [each for each in results if each.illegal] or [each for each in results if each.verdict != OK]
+    return failed[0] if failed else results[-1]
 
 
 def _limits(header: Header) -> Limits | None:

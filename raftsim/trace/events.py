@@ -50,6 +50,8 @@ LOG_FAILED: Final = "the log takes no more writes"
 # The first field of a FAULT that strikes one request. The others are the server, the fault's name, the request, and
 # what happened to it.
 REQUEST_FAULT: Final = "request"
+# The fields of the FAULT that precedes the first START after agents bootstrap again or recover with peers.json.
+NEW_HISTORY: Final = ("note", "a new history starts, because a server bootstrapped again or was recovered")
 
 SERVER_EVENTS: Final = (WRITE, SYNCED, ROLE, CONFIG, COMMIT, MEMORY, APPLY, RESTORE, SEND, READ, REQUEST, OUTCOME)
 RUNTIME_EVENTS: Final = (DELIVER, DROP, DUPLICATE, START, SNAPSHOT, CRASH, PAUSE, RESUME, ERROR, HALT, WIPE, FAULT)

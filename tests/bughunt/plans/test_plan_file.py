@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from raftsim import __version__
 from raftsim.bughunt.plans.plan_file import parse_plan, plan_text
 from raftsim.bughunt.single_run.plan_runner import swarm_of
 from raftsim.cli.main import main
@@ -49,7 +50,9 @@ def test_file_reproduces_the_sweeps_run(tier, capsys):
     assert report["digest"] == json.loads(Path("seed-1.json").read_text())["digest"]
     assert "raftsim run plan.yaml -seed=1" in Path("run.html").read_text(encoding="utf-8")
     assert main(["replay", "run.jsonl"]) == 0
-    assert main(["judge", "run.jsonl"]) == (2 if tier == "agent" else 0)
+    assert main(["judge", "run.jsonl"]) == 0
+    Path("old.jsonl").write_text(Path("run.jsonl").read_text().replace(f'"{__version__}"', '"0.6.0"', 1))
+    assert main(["judge", "old.jsonl"]) == (2 if tier == "agent" else 0)
 
 
 @pytest.mark.parametrize(

@@ -172,3 +172,22 @@ def test_durability_is_not_listed_as_held_if_the_run_lost_a_write(crash, tmp_pat
     (tmp_path / "run.jsonl").write_text("\n".join([*lines, json.dumps(failed)]))
     assert main(["judge", str(tmp_path / "run.jsonl")]) == 3
     assert capsys.readouterr().out.endswith("'x' was lost.\nUnchecked: durability.\n")
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+@pytest.mark.parametrize(("nodes", "rebuilds"), [(3, 1), (3, 2), (1, 1)])
+def test_judge_starts_over_at_a_new_history(
+    protocol: int, nodes: int, rebuilds: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    rebuild = [{"wipe": "all"}, {"restart": "all"}, {"until": {"leader": "one"}}, {"put": 3}]
+    steps = [{"put": 3}, *rebuild * rebuilds]
+    scenario, trace = tmp_path / "rebuild.json", str(tmp_path / "trace.jsonl")
+    scenario.write_text(
+        json.dumps(
+            {"name": "a", "tier": "agent", "cluster": {"raft_protocol": protocol, "nodes": nodes}, "steps": steps}
+        )
+    )
+    assert main(["run", str(scenario), "-seed=1", "-trace", trace]) == 0
+    capsys.readouterr()
+    assert main(["judge", trace]) == 0
+    assert "Linearizable:" in capsys.readouterr().out
