@@ -39,13 +39,18 @@ class Action:
 
 def note(directory: Path, action: Action) -> None:
     """Append an action to the log. Errors are ignored so that the action itself doesn't fail."""
-    path = directory / _FILE
     # Earlier releases skip a line that has `step`.
     entry = {key: value for key, value in asdict(_renamed(action, _STORED_NAMES)).items() if value is not None}
     with suppress(OSError):
-        if not path.exists() or path.stat().st_size < MAX_BYTES:
-            with path.open("a", encoding="utf-8") as file:
+        if not is_full(directory):
+            with (directory / _FILE).open("a", encoding="utf-8") as file:
                 file.write(json.dumps(entry) + "\n")
+
+
+def is_full(directory: Path) -> bool:
+    """Return whether the log has reached its size limit, after which it lacks the later actions."""
+    path = directory / _FILE
+    return path.exists() and path.stat().st_size >= MAX_BYTES
 
 
 def note_isolation(directory: Path, node: str) -> None:

@@ -1,6 +1,7 @@
 """Convert a local cluster's action log and server logs into a scenario, for `raftsim record`."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from copy import deepcopy
 from typing import Any, Final
 from urllib.parse import parse_qs, urlsplit
 
@@ -37,7 +38,7 @@ _VERBS: Final = {
 
 
 class ScenarioFromLog(RecordedSteps):
-    """A scenario built from a cluster's events. `left_out` lists the changes that no scenario step can express."""
+    """A scenario built from a cluster's events. `left_out` describes the actions that it lacks."""
 
     def __init__(self, plan: Plan, events: Sequence[HistoryEvent]) -> None:
         super().__init__([ONE_LEADER, {"put": 10}])
@@ -59,7 +60,8 @@ class ScenarioFromLog(RecordedSteps):
         self.requires_effects = True
         elections = 0  # counts only successful elections
         for event in events:
-            if self.is_full:  # The final checks must not depend on actions that the scenario omits.
+            if self.is_full and self._is_action(event):  # The final checks must not depend on later actions.
+                self.left_out.append(f"the actions after the first {self.action_count}, which don't fit in a scenario")
                 break
             self.add(self._steps_for(event), event.time, self._leader, elections)
             if event.what == history.ROLE and event.detail == LEADER:
@@ -67,6 +69,13 @@ class ScenarioFromLog(RecordedSteps):
             elif event.node == self._leader and event.what in _ENDS_LEADERSHIP:
                 self._leader = None
         self._add_final_steps(events)
+
+    def _is_action(self, event: HistoryEvent) -> bool:
+        """Return whether an event needs any steps, without tracking it."""
+        request = history.logged_request(event)
+        if event.what == history.ROLE or (request and not _is_operator_change(request)):
+            return False
+        return any(deepcopy(self)._steps_for(event))
 
     def expectations(self) -> list[Step]:
         """Return the expectations that hold once the cluster has settled after the last action."""
@@ -112,6 +121,8 @@ class ScenarioFromLog(RecordedSteps):
             self._up.discard(name)
         if event.what == history.REQUEST:
             yield from self._request(history.logged_request(event))
+        elif event.what == history.RECOVERY:
+            self.left_out.append(f"the recovery of {name} with peers.json")
         elif event.what == history.MEMBERS:
             yield from self._members(event.detail)
         elif event.what == action_log.RESTART:
@@ -176,7 +187,7 @@ class ScenarioFromLog(RecordedSteps):
         yield {"heal": "all"}
 
     def _request(self, request: history.LoggedRequest | None) -> Iterator[Step]:
-        if request is None or request.method == "GET" or not 200 <= request.status < 300:
+        if request is None or not _is_operator_change(request):
             return
         url = urlsplit(request.path)
         if url.path == _TRANSFER:
@@ -184,7 +195,7 @@ class ScenarioFromLog(RecordedSteps):
             identifier = next((query[key][0] for key in ("id", "address") if key in query), "")
             if identifier in self._names:
                 yield from transfer_steps(self._names[identifier])
-        elif url.path.startswith("/v1/operator/") and url.path not in _MEMBERSHIP:
+        elif url.path not in _MEMBERSHIP:
             self.left_out.append(f"{request.method} {url.path}")
 
     def _members(self, detail: str) -> Iterator[Step]:
@@ -217,6 +228,10 @@ class ScenarioFromLog(RecordedSteps):
         members = {self._names.get(id) for id in self._membership.all} if self._membership else set()
         if members <= self._up - self._may_have_exited - self._isolated - self._paused:
             self.steps.append({"until": {"converged": True}})
+
+
+def _is_operator_change(request: history.LoggedRequest) -> bool:
+    return request.method != "GET" and 200 <= request.status < 300 and request.path.startswith("/v1/operator/")
 
 
 def _among(value: Any, names: Collection[str]) -> Any:

@@ -5,14 +5,16 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
+from raftsim.faults.kinds.links import CutLinks
 from raftsim.faults.kinds.processes import Crash, Pause
+from raftsim.faults.partition_shapes import links_between_groups
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
 from raftsim.local_cluster.history import HistoryEvent
 from raftsim.ops.record_cluster import ScenarioFromLog
-from raftsim.scenario.interactive.recorded_steps import MAX_ACTIONS
 from raftsim.scenario.language.load import load, parse
+from raftsim.scenario.language.write_faults import fault_steps
 from raftsim.scenario.language.yaml_output import Step, write
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS
@@ -120,7 +122,25 @@ def test_unsupported_changes_are_listed_and_the_length_is_limited() -> None:
     other = HistoryEvent(2.0, history.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200")
     assert ScenarioFromLog(PLAN, [*STARTUP, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
     endless = [HistoryEvent(2.0 + i, (Pause.name, action_log.RESUME)[i % 2], "n2") for i in range(100)]
-    assert ScenarioFromLog(PLAN, [*STARTUP, *endless]).action_count == MAX_ACTIONS
+    whole = ScenarioFromLog(PLAN, [*STARTUP, *endless[:80]])
+    assert (whole.action_count, whole.left_out) == (80, [])
+    full = ScenarioFromLog(PLAN, [*STARTUP, *endless])
+    assert full.left_out == [f"the actions after the first {full.action_count}, which don't fit in a scenario"]
+    election = HistoryEvent(200.0, history.ROLE, "n3", "leader")
+    assert not ScenarioFromLog(PLAN, [*STARTUP, *endless[: full.action_count], election]).left_out
+    recovery = HistoryEvent(2.0, history.RECOVERY, "n1", "peers.json")
+    assert ScenarioFromLog(PLAN, [*STARTUP, recovery]).left_out == ["the recovery of n1 with peers.json"]
+
+
+@pytest.mark.parametrize("groups", ["ab cd ef", "abc def", "a b c d e f", "f abcde", "abc cdef"])
+def test_partition_is_one_step(groups: str) -> None:
+    cuts = links_between_groups("abcdef", groups.split())
+    assert fault_steps(CutLinks(frozenset(cuts)), "abcdef") == [{"partition": [*map(list, groups.split())]}]
+
+
+def test_one_way_cut_is_one_step() -> None:
+    cuts = frozenset((src, dst) for src in "ab" for dst in "cd")
+    assert fault_steps(CutLinks(cuts), "abcd") == [{"link": {"from": ["a", "b"], "to": ["c", "d"], "cut": True}}]
 
 
 DURABLE, NO_LEADER = [{"acked": "present"}], [{"leader": "none"}]
@@ -138,7 +158,7 @@ DURABLE, NO_LEADER = [{"acked": "present"}], [{"leader": "none"}]
         pytest.param("crash n2, crash n3", NO_LEADER, id="leader about to step down"),
         pytest.param("isolate n1, pause n2", NO_LEADER, id="isolated leader about to step down"),
         pytest.param("crash n1, wipe n2, restart n2", [], id="quorum needs a wiped server"),
-        pytest.param("pause n2, resume n2, " * (MAX_ACTIONS // 2) + "crash n1, crash n2", DURABLE, id="truncated"),
+        pytest.param("pause n2, resume n2, " * 50 + "crash n1, crash n2", DURABLE, id="truncated"),
     ],
 )
 def test_recording_that_ends_before_the_cluster_settles_replays(actions: str, expected: list[Step]) -> None:
@@ -206,12 +226,15 @@ def test_record_a_live_cluster(
         assert len(cluster.heal()) == 2
         assert main(["record", "-o=outage.yaml"]) == 0
         assert main(["record", "-o=outage.yaml"]) == 2
+        monkeypatch.setattr(action_log, "MAX_BYTES", 1)
+        assert main(["record", "-o=incomplete.yaml"]) == 1
     finally:
         cluster.destroy()
     out, err = capsys.readouterr()
     assert "4 actions" in out
     assert "raftsim run outage.yaml" in out
     assert "already exists" in err
+    assert "incomplete.yaml is incomplete" in err
     verbs = [line.strip(" -") for line in (tmp_path / "outage.yaml").read_text().splitlines()]
     actions = [line for line in verbs if line.startswith(("crash", "remove", "isolate", "heal"))]
     assert actions == [f"crash: {first.name}", f"remove: {first.name}", f"isolate: {second.name}", "heal: all"]

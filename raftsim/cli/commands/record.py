@@ -5,12 +5,14 @@ import shlex
 from pathlib import Path
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.base.phrases import counted
 from raftsim.cli.arguments import cluster_arguments
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.output_files import OutputFiles, write_new
 from raftsim.cli.printing.cluster_notices import show_selection
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import data_output
+from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster_spec import Plan, load_plan
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.history import read_history
@@ -20,7 +22,7 @@ from raftsim.products.registry import ADDRESS_VARIABLES
 from raftsim.scenario.interactive.live_steps import cluster_of
 from raftsim.scenario.language.yaml_output import write
 
-NO_ACTIONS, UNREACHABLE = 3, 4
+INCOMPLETE, NO_ACTIONS, UNREACHABLE = 1, 3, 4
 
 
 @command(
@@ -49,8 +51,8 @@ def record(*, name: str | None, file: str) -> None:
     'raftsim cluster', as well as leadership and membership changes made with operator commands. It runs in virtual time
     and elects the same leaders.
 
-    The exit code is 0 if a scenario was created, 2 for invalid input, 3 if there's nothing to record, and 4 if the
-    cluster doesn't exist.
+    The exit code is 0 if the scenario has every action, 1 if it lacks some, 2 for invalid input, 3 if there's nothing
+    to record, and 4 if the cluster doesn't exist.
     """
     OutputFiles().add_new("o", file)
     with failing(ClusterError, code=UNREACHABLE):
@@ -60,29 +62,34 @@ def record(*, name: str | None, file: str) -> None:
     if plan.spec.program:
         raise Failure(f"can only record raftsim servers, but this cluster runs {plan.spec.program}", code=BAD_INPUT)
     recording = ScenarioFromLog(plan, read_history(directory, plan))
-    if not recording.action_count:
+    if action_log.is_full(directory):
+        recording.left_out.append("the actions since the cluster's action log became full")
+    if not recording.action_count and not recording.left_out:
         raise Failure(
             f"nothing to record: no actions have been taken on cluster {directory.name}",
             "inject a fault first, for example:\n    raftsim cluster node kill leader",
             code=NO_ACTIONS,
         )
     text = _text(recording, plan, Path(file).stem if file else directory.name)
-    if not file:
+    if file:
+        write_new(file, text)
+    else:
         print(text, end="", file=data_output())
-        return
-    write_new(file, text)
-    noun = "actions" if recording.action_count > 1 else "action"
-    print(suggestion(f"Wrote {file} ({recording.action_count} {noun}). Run it", f"raftsim run {shlex.quote(file)}"))
+    if recording.left_out:
+        raise Failure(f"{file or 'the scenario'} is incomplete. {'\n'.join(_missing(recording))}", code=INCOMPLETE)
+    if file:
+        actions = counted(recording.action_count, "action")
+        print(suggestion(f"Wrote {file} ({actions}). Run it", f"raftsim run {shlex.quote(file)}"))
+
+
+def _missing(recording: ScenarioFromLog) -> list[str]:
+    return ["It can't reproduce:", *(f"  {line}" for line in dict.fromkeys(recording.left_out))]
 
 
 def _text(recording: ScenarioFromLog, plan: Plan, name: str) -> str:
     comment = ["Recorded from a live cluster."]
     if recording.left_out:
-        comment += [
-            "",
-            "These actions were omitted because there's no scenario step for them:",
-            *(f"  {line}" for line in recording.left_out),
-        ]
+        comment += ["", "This scenario is incomplete.", *_missing(recording)]
     expectations = recording.expectations()
     return write(
         {

@@ -9,7 +9,7 @@ sleeps. It's driven by its caller, which is either a server or a script in a bro
 - `http_ports.py`: a real HTTP port for every simulated server, using the handlers in `http/`
 - `repairs.py`: the steps that the web UI's repairs expand to
 - `user_steps.py`, `simulated_steps.py`, `live_steps.py`: running a user's steps on a simulated or live cluster
-- `recorded_steps.py`: recording a user's steps as a scenario
+- `recorded_steps.py`, `watched_scenario.py`: recording a user's steps, and those of `-scenario`, as a scenario
 
 A run doesn't depend on its speed. Without external input, it's identical to `raftsim run` with the same seed.
 """

@@ -28,7 +28,7 @@ from raftsim.scenario.interactive.repairs import RECOVER, REPAIR
 from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps
 from raftsim.scenario.language.read_network import LINK
 from raftsim.scenario.language.read_scenario import scenario_from_head
-from raftsim.scenario.language.write_faults import fault_steps
+from raftsim.scenario.language.write_faults import fault_steps, link_steps
 from raftsim.scenario.language.yaml_output import Document, Step
 from raftsim.scenario.live.attached_faults import AttachedFaults
 from raftsim.scenario.live.live_target import LiveTarget
@@ -170,7 +170,7 @@ def _fault_steps(step: Step, applied: Sequence[AnyFault | Repair], names: Sequen
         for fault in applied:
             if isinstance(fault, ChangeLinks):
                 values = {key: value for key, value in step["link"].items() if key in LINK}
-                yield from (("", {"link": {"from": src, "to": dst, **values}}) for src, dst in sorted(fault.targets))
+                yield from (("", logged) for logged in link_steps(fault.targets, names, **values))
             elif not isinstance(fault, Repair):
                 yield from (("", logged) for logged in fault_steps(fault, names))
 

@@ -12,7 +12,6 @@ from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_output import Document, Step, duration
 
 MAX_PAUSE_S: Final = 10.0  # maximum recorded delay between steps; an idle cluster has settled by then
-MAX_ACTIONS: Final = 60
 MAX_STEPS_PER_ACTION: Final = 12  # maximum number of steps needed for one more action plus the closing steps
 ONE_LEADER: Final[Step] = {"until": {"leader": "one"}}
 
@@ -21,6 +20,7 @@ class RecordedSteps:
     def __init__(self, initial_steps: Iterable[Step]) -> None:
         self.steps: list[Step] = list(initial_steps)
         self.action_count = 0
+        self._run_started_s: float | None = None  # set while a scenario's own `run` step is the last step
         self._last_s: float | None = None  # when the last recorded step finished
         self._leadership = 0  # the latest leadership number that the scenario has reproduced
         self._transferred_to = ""  # the target of the latest leadership transfer since that leader change
@@ -28,7 +28,7 @@ class RecordedSteps:
     @property
     def is_full(self) -> bool:
         """Whether another action could exceed the length limit for a scenario."""
-        return self.action_count >= MAX_ACTIONS or len(self.steps) > MAX_STEPS - MAX_STEPS_PER_ACTION
+        return len(self.steps) > MAX_STEPS - MAX_STEPS_PER_ACTION
 
     def add(
         self, action: Iterable[Step], time_s: float, leader: str | None, leadership: int, done_s: float | None = None
@@ -40,19 +40,46 @@ class RecordedSteps:
         steps = list(action)
         if not steps or self.is_full:
             return
+        if self._run_started_s is not None:  # The action splits that wait in two.
+            self.steps.pop()
+            self._last_s, self._run_started_s = self._run_started_s, None
         self.pass_time(time_s)
         if "transfer" in steps[0]:
             self._transferred_to = steps[0]["transfer"]
         elif leader is not None and leadership != self._leadership:
             self._leadership = leadership
-            if leader != self._transferred_to:
-                if self.steps[-1] != ONE_LEADER:
-                    self.steps.append(ONE_LEADER)
-                self.steps += transfer_steps(leader)
-            self._transferred_to = ""
+            self._elect(leader, len(self.steps))
         self.steps += steps
         self.action_count += 1
         self._last_s = time_s if done_s is None else done_s
+
+    def add_scripted(self, step: Step, time_s: float) -> None:
+        """Record the start of a step of the scenario that the user is watching."""
+        if self.is_full:
+            return
+        self.pass_time(time_s)
+        self._last_s = None
+        self._run_started_s = time_s if step.keys() == {"run"} else None
+        self.steps.append(step)
+
+    def pin_scripted(self, step: Step, leader: str | None) -> None:
+        """Replace the last step with one that names its server, so that later actions find it under any seed."""
+        self.steps[-1] = step
+        if leader is not None:
+            self._elect(leader, len(self.steps) - 1)
+
+    def end_scripted(self, time_s: float) -> None:
+        """Record the end of the scenario that the user is watching."""
+        self._run_started_s = None
+        if self._last_s is None:
+            self._last_s = time_s
+
+    def _elect(self, leader: str, position: int) -> None:
+        """Insert the steps that make `leader` the leader, unless a recorded transfer already has."""
+        if leader != self._transferred_to:
+            wait = [] if self.steps[position - 1 : position] == [ONE_LEADER] else [ONE_LEADER]
+            self.steps[position:position] = [*wait, *transfer_steps(leader)]
+        self._transferred_to = ""
 
     def pass_time(self, now_s: float) -> None:
         """Add a delay for the time since the last step, rounded up to a tenth of a second.

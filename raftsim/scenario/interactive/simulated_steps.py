@@ -15,6 +15,7 @@ from raftsim.scenario.interactive.pace import MAX_STEP_S
 from raftsim.scenario.interactive.paced_target import PacedTarget
 from raftsim.scenario.interactive.recorded_steps import cluster_section
 from raftsim.scenario.interactive.user_steps import InteractiveSteps
+from raftsim.scenario.interactive.watched_scenario import WatchedScenario
 from raftsim.scenario.language.yaml_output import Document, Step
 from raftsim.scenario.model.scenario_model import Scenario, ScenarioCluster
 from raftsim.scenario.model.target import InvariantBroken
@@ -52,13 +53,14 @@ class SimulatedSteps:
         scenario: Scenario,
         input_log: InputLog,
         after_step: Callable[[], None],
+        watched: WatchedScenario,
     ) -> None:
         self._context = context
         self._target = target
         self._input_log = input_log
         self._after_step = after_step
         head = {"cluster": _cluster(scenario)}
-        self._steps = InteractiveSteps(target, head, target.now, acl=scenario.cluster.acl)
+        self._steps = InteractiveSteps(target, head, target.now, acl=scenario.cluster.acl, watched=watched)
         self._caught: dict[str, dict[str, Any]] = {}  # hold name -> the intercepted message's fields
         self._queue: deque[tuple[Step, bool, Future[str]]] = deque()
         self._in_progress: Coroutine[Any, None, None] | None = None  # the step in progress

@@ -14,6 +14,7 @@ from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.processes import Crash, Outage
 from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
 from raftsim.scenario.interactive.repairs import RECOVER, REPAIR, fault_repairs, member_votes, recovery_steps
+from raftsim.scenario.interactive.watched_scenario import WatchedScenario
 from raftsim.scenario.language.problems import BadScenario, FieldError
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.yaml_output import Document, Step, write
@@ -86,7 +87,7 @@ class InteractiveSteps:
     Set `acl` if the cluster has ACLs enabled. Steps don't require a token, so they must not reveal secrets. The
     operator API is then limited to variables, and values written by others are hidden.
 
-    For `on`, see `Scenario`.
+    For `on`, see `Scenario`. `watched` is the scenario that runs on the same target, whose steps are saved too.
     """
 
     steps = (*STEPS, REPAIR)
@@ -99,6 +100,7 @@ class InteractiveSteps:
         *,
         acl: bool = False,
         on: str = "",
+        watched: WatchedScenario | None = None,
     ) -> None:
         self._acl = acl
         self._head = {"name": NAME, **head}
@@ -108,7 +110,8 @@ class InteractiveSteps:
         self._context.waits_for_leader = False  # Waiting would hold up the user's next action.
         self._parser = StepParser(replace(scenario_from_head(self._head, NAME), on=on), target)
         self._has_modify_indexes = not on and target.samples is None
-        self._script = RecordedSteps([ONE_LEADER])
+        self._script = watched.script if watched else RecordedSteps([ONE_LEADER])
+        self._watched = watched
         self._hold_arguments: dict[str, Step] = {}  # for each hold that the user started, by name
         self.last_recorded: list[Step] = []  # the steps that reproduce the last successful one
 
@@ -117,8 +120,10 @@ class InteractiveSteps:
         """The steps so far as a scenario file, or "" before the first step."""
         if not self._script.action_count:
             return ""
-        comment = (*COMMENT, FULL) if self._script.is_full else COMMENT
+        comment: tuple[str, ...] = (*COMMENT, FULL) if self._script.is_full else COMMENT
         head = self._head
+        if self._watched is not None:
+            comment, head = (*comment, *self._watched.comment), head | self._watched.head
         steps = [*self._script.steps, FINAL_WAIT]
         if any("link" in step for step in steps):  # without pings, a link between two followers may carry no messages
             head = {**head, "cluster": {**head.get("cluster", {}), "pings": True}}

@@ -16,6 +16,7 @@ from raftsim.scenario.interactive.pace import Pace
 from raftsim.scenario.interactive.paced_target import PacedTarget
 from raftsim.scenario.interactive.replay import Replay, ReplayPrefix
 from raftsim.scenario.interactive.simulated_steps import SimulatedSteps
+from raftsim.scenario.interactive.watched_scenario import WatchedScenario
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken
@@ -74,9 +75,12 @@ class VirtualCluster:
             start_incarnation = ports.start_incarnation
         self.target = PacedTarget(scenario, seed, observers, start_incarnation, self.pace, self._serve_clients)
         self.input_log = InputLog(self.target, lambda: self.trace_buffer.count)
+        self._watched = WatchedScenario(scenario, seed, self.target)
         self.context = RunContext(self.target, Report(scenario.name, scenario.file, seed), self._say)
         self.context.has_outside_input = lambda: bool(self.input_log.entries or self.input_log.full)
-        self.step_runner = SimulatedSteps(self.context, self.target, scenario, self.input_log, self._follow_servers)
+        self.step_runner = SimulatedSteps(
+            self.context, self.target, scenario, self.input_log, self._follow_servers, self._watched
+        )
         self.replay = Replay(self, past) if past else None
         self.target.driver = self.replay or self.pace
         self._scenario = scenario
@@ -113,7 +117,8 @@ class VirtualCluster:
 
     async def _run(self, scenario: Scenario) -> None:
         """Run the scenario, then keep the cluster running indefinitely."""
-        report = await runner.run_in_context(scenario, self.context)
+        report = await runner.run_in_context(scenario, self.context, self._watched.start_step)
+        self._watched.end()
         report.virtual_s = self.target.now()
         if self.replay is None:
             self._ended(report)
@@ -161,6 +166,7 @@ class VirtualCluster:
             self._ports.follow_servers(self.target.world, self.input_log)
 
     def _say(self, line: Line) -> None:
+        self._watched.observe(line)
         if self.replay is None:  # replayed lines were already reported the first time
             self._on_output(line)
 

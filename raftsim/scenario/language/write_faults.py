@@ -1,7 +1,7 @@
 """Express faults and repairs as scenario steps."""
 
 from collections.abc import Collection, Sequence
-from itertools import combinations, permutations
+from itertools import permutations
 from math import isinf
 from typing import Final
 
@@ -11,7 +11,7 @@ from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import ClogLinks, Cut, LinkFault
 from raftsim.faults.kinds.processes import Outage, Pause
 from raftsim.faults.parameters import Duration
-from raftsim.faults.partition_shapes import Link, links_around
+from raftsim.faults.partition_shapes import Link, links_between_groups
 from raftsim.faults.table import Repair
 from raftsim.scenario.language.fault_parameters import FOREVER
 from raftsim.scenario.language.yaml_output import Step, duration
@@ -24,7 +24,7 @@ def fault_steps(fault: AnyFault, names: Sequence[str]) -> list[Step]:
     if isinstance(fault, Cut):
         return _cut_steps(set(fault.links(names)), names)
     if isinstance(fault, ClogLinks):
-        return _link_steps(fault.targets, names, clog=duration(fault.for_s))
+        return link_steps(fault.targets, names, clog=duration(fault.for_s))
     if isinstance(fault, DiskFault):
         return [{"disk": {"node": fault.server, fault.key(): True, **_values(fault)}}]
     if type(fault) in STEP_FAULTS.values():
@@ -48,18 +48,29 @@ def repair_step(repair: Repair) -> Step:
 
 
 def _cut_steps(links: set[Link], names: Sequence[str]) -> list[Step]:
-    """Return a partition if the cuts separate one or two servers from the rest. Otherwise, cut each link.
+    """Return a partition if one has exactly these cuts. Otherwise, cut the links.
 
     An `isolate` step would also cut off the servers that join later.
     """
-    for group in [*combinations(names, 1), *combinations(names, 2)]:
-        if links and links == links_around(group, names):
-            return [{"partition": [list(group), [name for name in names if name not in group]]}]
-    return _link_steps(links, names, cut=True)
+    reachable = dict.fromkeys(tuple(dst for dst in names if (src, dst) not in links) for src in names)
+    groups = sorted((group for group in reachable if links.isdisjoint(permutations(group, 2))), key=len)
+    lists_all = {name for group in groups for name in group} == set(names)
+    if links and lists_all and links == links_between_groups(names, groups):
+        return [{"partition": [list(group) for group in groups]}]
+    return link_steps(links, names, cut=True)
 
 
-def _link_steps(links: Collection[Link], names: Sequence[str], **change: object) -> list[Step]:
-    return [{"link": {"from": src, "to": dst, **change}} for src, dst in permutations(names, 2) if (src, dst) in links]
+def link_steps(links: Collection[Link], names: Sequence[str], **change: object) -> list[Step]:
+    """Return the steps that change these links. Servers with the same receivers share a step."""
+    senders: dict[tuple[str, ...], list[str]] = {}
+    for src in names:
+        if receivers := tuple(dst for dst in names if dst != src and (src, dst) in links):
+            senders.setdefault(receivers, []).append(src)
+    return [{"link": {"from": _servers(src), "to": _servers(dst), **change}} for dst, src in senders.items()]
+
+
+def _servers(names: Sequence[str]) -> str | list[str]:
+    return names[0] if len(names) == 1 else list(names)
 
 
 def _values(fault: AnyFault) -> dict[str, object]:

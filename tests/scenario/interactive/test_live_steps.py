@@ -49,7 +49,7 @@ def test_record_captures_link_disk_and_clock_faults(tmp_path, monkeypatch):
     finally:
         cluster.destroy()
     text = path.read_text()
-    for part in (f"node: {leader}, rate: 2", "[n3], delay: 20ms", "cut: true", "partition", "stall", "repair"):
+    for part in (f"node: {leader}, rate: 2", "[n2, n3], delay: 20ms", "cut: true", "partition", "stall", "repair"):
         assert part in text
     ended = run("run", "-seed=1", str(path))
     assert ended.code == 0, ended.out + ended.err

@@ -162,7 +162,7 @@ def test_rejected_steps_are_not_recorded(runner: InteractiveSteps, step: dict[st
 
 
 def test_full_recording_is_still_a_valid_scenario(runner: InteractiveSteps, target: SimTarget) -> None:
-    for _ in range(20):
+    for _ in range(30):
         leader = str(target.leader())
         runner.do({"crash": leader})
         target.wait(lambda down=leader: target.leader() not in (None, down), 10)  # type: ignore[misc]
