@@ -301,7 +301,11 @@ def test_pending_autopilot_promotion_is_healthy() -> None:
 
 
 def from_statuses(*statuses: dict[str, Any]) -> Diagnosis:
-    """Diagnose a leader's statuses, which are one second apart."""
+    """Diagnose a leader's statuses, which are one second apart. Every member passes its probes."""
+    passed = {"lost": 0, "age_s": 0.1, "sync_s": 0.001, "waiting_s": 0.0, "error": ""}
+    results = [{"id": server["id"], **passed} for server in statuses[0]["configuration"]["servers"]]
+    probes = {"limit_s": 0.5, "burst": 16, "too_old": [], "servers": results}
+    statuses = tuple(status | {"why": status["why"] | {"probes": probes}} for status in statuses)
     observations = [replace(observation_of("http://n1", status), at_s=1.0 + n) for n, status in enumerate(statuses)]
     return diagnose(Survey(product="raftsim", rounds=tuple(Round(observations=(seen,)) for seen in observations)))
 
