@@ -44,7 +44,7 @@ def why(capsys: pytest.CaptureFixture[str]) -> Why:
 
 def test_healthy_cluster(start: Start, why: Why) -> None:
     cluster = start()
-    assert why(cluster, "e1").startswith(f"Healthy: leader {cluster.leader}, 3/3 servers up, tolerates 1 failure\n")
+    assert why(cluster, "e1").startswith(f"Healthy: leader {cluster.leader}, 3/3 servers up, tolerates 1 failure (not")
     assert why(cluster, "e1", cluster.leader) == f"{cluster.leader} is the leader.\n"
 
 
@@ -62,7 +62,7 @@ def test_single_member_failure(fault: str, leads: bool, start: Start, why: Why) 
         cluster.await_leader(*(name for name in cluster.peers if name != broken))
         text = why(cluster, asked)
     assert re.match(
-        rf"Degraded: leader (?!{broken})e\d, 2/3 servers \w+, no fault tolerance\n\n{broken} is (down|paused)", text
+        rf"Degraded: leader (?!{broken})e\d, 2/3 servers \w+, no fault tolerance .*\n\n{broken} is (down|paused)", text
     )
     assert text.endswith(f"    etcdctl member remove {id}\n") == (fault == "kill")
 
@@ -75,7 +75,9 @@ def test_wiped_follower_is_reported_down(start: Start, why: Why) -> None:
     cluster.start(broken)
     assert cluster.processes[broken].wait(60) != 0
     text = why(cluster, cluster.leader)
-    assert text.startswith(f"Degraded: leader {cluster.leader}, 2/3 servers up, no fault tolerance\n\n{broken} is down")
+    assert re.match(
+        rf"Degraded: leader {cluster.leader}, 2/3 servers up, no fault tolerance .*\n\n{broken} is down", text
+    )
 
 
 def test_wiped_leader_recovers_from_successor(start: Start, why: Why) -> None:

@@ -35,7 +35,11 @@ pytestmark = pytest.mark.integration
 Capture = pytest.CaptureFixture[str]
 VAULT_CONFIGURATION = "/v1/sys/storage/raft/configuration"
 CONFIGURATION, HEALTH = "/v1/operator/raft/configuration", "/v1/operator/autopilot/health"
-HEALTHY = "3/3 servers up, tolerates 1 failure\n\nNo commit was observed, but every member has the committed entries.\n"
+UNCHECKED = "(not checked: idle disks, packet loss)"
+HEALTHY = (
+    f"3/3 servers up, tolerates 1 failure {UNCHECKED}\n\n"
+    "No commit was observed, but every member has the committed entries.\n"
+)
 MEMBERS = "/v3/cluster/member/list"
 MEASURED = {"measured": json.loads(samples.RAFTSIM_STATUS)["measured"]}
 LEASE_CHECKS = {"Name": "product.raft.leader.lastContact", "Count": 8}
@@ -458,7 +462,7 @@ def test_unchanging_last_contact_means_disconnected(
     servers: Callable[[], Stub], ports: dict[str, Reachability], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     server = _changing(servers(), monkeypatch, stuck=True)
-    degraded = "Degraded: leader n1, 2/3 servers reachable, no fault tolerance\n\n"
+    degraded = f"Degraded: leader n1, 2/3 servers reachable, no fault tolerance {UNCHECKED}\n\n"
     assert _why(capsys, server).startswith(f"{degraded}n3 isn't responding.")
     ports |= dict.fromkeys("123", Reachability.OK)
     assert _why(capsys, server).startswith(f"{degraded}n3 is running but isn't in contact with the leader.")

@@ -87,7 +87,7 @@ def test_plain_encodes_configurations_and_votes() -> None:
 
 @pytest.mark.parametrize(("union", "names"), [(PeerMessage, MESSAGES), (Request, REQUESTS), (CoreEvent, EVENTS)])
 def test_recorded_names_are_stable(union: object, names: str) -> None:
-    assert sorted(map(recorded_name, get_args(union))) == names.split()
+    assert sorted(set(map(recorded_name, get_args(union)))) == names.split()
 
 
 def test_recorded_name_of_an_operator_snapshot_is_stable() -> None:

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from raftsim.products.registry import PRODUCTS as FACTS
 from tests.cli.real_products import PRODUCTS, Refused, Servers, Vault, wait_until
 
-HEALTHY = r"(?m)^Healthy: leader n\d, 3/3 servers up, tolerates 1 failure$"
+HEALTHY = r"(?m)^Healthy: leader n\d, 3/3 servers up, tolerates 1 failure \(not checked: .*\)$"
 CONSUL_ACL = {"enabled": True, "default_policy": "deny", "tokens": {"master": "root", "agent": "root"}}
 _ACL_RULES = {
     "nomad": {
@@ -59,7 +59,7 @@ def asked(case: str, real: str, right: str, env: Mapping[str, str], *words: str)
 
 def without(name: str) -> str:
     """A leader and one follower are left. The autopilot may have removed the third."""
-    silent = rf"2/3 servers \w+, no fault tolerance\n\n{name} is"
+    silent = rf"2/3 servers \w+, no fault tolerance \(not checked: .*\)\n\n{name} is"
     return rf"^\w+: leader (?!{name})n\d, ({silent}|2/2 servers up)"
 
 

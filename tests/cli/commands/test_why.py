@@ -13,6 +13,7 @@ from raftsim.base.log_markers import STOPPING_PREFIX
 from raftsim.cli.main import main
 from raftsim.cli.printing.why_output import format_diagnosis
 from raftsim.ops.why.diagnosis import diagnose
+from raftsim.server.peer_messages import PEER_PROTOCOL
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
 from tests.ops.why.test_status_reasons import N1, N2, N3, N4, status
@@ -36,7 +37,10 @@ def leader_status(n2_contact_s: float = 0.0, **reasons: Any) -> dict[str, Any]:
     document = status(**reasons)
     document["configuration"]["servers"][1]["alive"] = n2_contact_s < 1
     followers = [{"id": id, "match_index": 7, "last_contact_s": contact_s} for id, contact_s in contacts.items()]
-    return document | {"followers": followers}
+    passed = {"lost": 0, "age_s": 0.0, "sync_s": 0.001, "waiting_s": 0.0, "error": ""}
+    results = [{"id": id, **passed} for id in (N1, *contacts)]
+    document["why"]["probes"] = {"limit_s": 0.5, "burst": 16, "too_old": [], "servers": results}
+    return document | {"followers": followers, "peer_protocol": PEER_PROTOCOL}
 
 
 @pytest.fixture
@@ -62,7 +66,7 @@ def test_why_waits_for_contact_with_every_voter(stub: Stub, why: Why) -> None:
         stub.requests.clear()
         assert why("-check")[0] == 0
         # The second round looks for the followers' APIs.
-        assert (sum(request.target == PATH for request in stub.requests) > 2) == needs_another_round
+        assert (sum(request.target == f"{PATH}?probe=true" for request in stub.requests) > 2) == needs_another_round
 
 
 def test_degraded_cluster_output(stub: Stub, why: Why) -> None:
@@ -83,6 +87,7 @@ def test_degraded_cluster_output(stub: Stub, why: Why) -> None:
         (False, False),
         (True, True),
     ]
+    assert document.pop("Next")["Label"] == finding["Steps"][0]["Description"]
     assert document == {
         "Repair": {"Steps": finding["Steps"][:1], "Fallbacks": finding["Steps"][1:]},
         "Server": "n1.global",
@@ -153,7 +158,7 @@ def test_leader_status_is_fetched(stub: Stub) -> None:
     stub.on("GET", f"{PATH}?leader=true", status())
     message = "All entries up to 7 are committed.\n"
     assert run("why", "commit", NOMAD_ADDR=stub.address) == (0, message, "")
-    assert [entry.target for entry in stub.requests[1:]] == [PATH, f"{PATH}?leader=true"]
+    assert [entry.target for entry in stub.requests[1:]] == [f"{PATH}?probe=true", f"{PATH}?leader=true"]
 
 
 @pytest.mark.parametrize(

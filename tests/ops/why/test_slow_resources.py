@@ -16,6 +16,7 @@ from raftsim.ops.why.report import diagnosis_json
 from raftsim.products.observation import Round, Source, Survey
 from raftsim.products.raftsim.observe import observation_of
 from raftsim.scenario.language.load import parse
+from raftsim.server.requests import ReadStatus
 from tests.ops.why.simulated import diagnosed
 from tests.ops.why.test_diagnosis_simulated import running_cluster
 from tests.products.saved import model_of, scenario_of
@@ -96,7 +97,7 @@ def test_slow_disks_do_not_count_toward_the_tolerance(slow, tolerance, states):
 
 @pytest.mark.parametrize(("min_ms", "p99_ms", "is_suspect"), [(1, 965, True), (1, 80, False), (280, 320, False)])
 def test_late_responses_need_the_followers_own_status(min_ms, p99_ms, is_suspect):
-    status = running_cluster(3).status("n1")
+    status = running_cluster(3).status("n1") | {"peer_protocol": 10}  # A later release would probe its followers.
     status["measured"] = {"round_trips": [{"id": status["followers"][0]["id"], "min_ms": min_ms, "p99_ms": p99_ms}]}
     seen = replace(observation_of("http://n1", status), at_s=0.5)
     diagnosis = diagnose(Survey(product="raftsim", rounds=(Round(observations=(seen,)),)))
@@ -116,6 +117,8 @@ def test_slow_leaders_saved_status_leaves_the_followers_unknown():
 def test_guessing_a_followers_address_does_not_add_a_stranger(source, health):
     world = running_cluster(3)
     world.add("n4")
+    world.request("n1", ReadStatus(probe=True))
+    world.run(0.1)
     leader, stranger = (
         replace(observation_of(f"http://{name}", world.status(name)), at_s=0.5) for name in ("n1", "n4")
     )
