@@ -80,8 +80,8 @@ def test_agent_loads_no_tool_simulator_or_unused_parser(loaded: Loaded) -> None:
     assert not loaded("import raftsim.cli.commands.agent") & (TOOLS | SIMULATION | PARSERS)
 
 
-def test_demo_loads_only_the_web_ui_that_it_serves(loaded: Loaded) -> None:
-    assert loaded("import raftsim.cli.commands.demo") & TOOLS == {"raftsim.web"}
+def test_demo_loads_only_the_web_ui_and_its_verdict(loaded: Loaded) -> None:
+    assert loaded("import raftsim.cli.commands.demo") & TOOLS == {"raftsim.web", "raftsim.ops"}
 
 
 def test_scripted_failovers_load_no_tool(loaded: Loaded) -> None:

@@ -3,6 +3,7 @@
 - `static/`: the scripts and styles, which `assets.py` loads and `bundle.py` bundles
 - `page_server.py`: the HTTP server, which uses `pending_calls.py` for slow calls and `trace_parts.py` for long traces
 - `page_actions.py`: the actions that the UI can request, through `cluster_control.py` and `search_commands.py`
+- `next_step.py`: runs the next step of the cluster's verdict
 - `tour/` and `tour_runs.py`: the guided tour's scenarios and the list of runs that it uses
 - `static_site/`: a static version of the UI for any web host, with raftsim running in the browser
 

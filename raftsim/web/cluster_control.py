@@ -1,8 +1,13 @@
 """The interfaces that the web UI uses to control a cluster: scenario steps, time travel, and the clock."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from concurrent.futures import Future
 from typing import Any, Protocol
+
+# Returns the JSON data of `ops/why/verdict.py`, or None until there's a verdict. It never blocks.
+LatestVerdict = Callable[[], Mapping[str, Any] | None]
+# Recovers live servers, given the keys of the confirmed questions. Its result has either `told` or a `question`.
+Recover = Callable[[list[str]], Future[dict[str, Any]]]
 
 
 class StepRunner(Protocol):

@@ -9,17 +9,23 @@ from functools import partial
 from typing import IO, Any, Final
 
 from raftsim.base.errors import NoEffect, Refused
-from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
+from raftsim.web.cluster_control import Clock, LatestVerdict, Recover, StepRunner, TimeTravel
+from raftsim.web.next_step import run_next_step
 
 ActionResult = dict[str, Any] | IO[bytes]
 Action = Callable[[dict[str, Any]], ActionResult | Future[ActionResult]]  # the call or its future may raise Refused
-Work = Generator[Future[str], None, dict[str, Any]]  # yields each future that it needs to wait for
+Work = Generator[Future[Any], None, dict[str, Any]]  # yields each future that it needs to wait for
 
 LIST_ACTIONS: Final = "actions"  # the only read-only action
 
 
 def page_actions(
-    runner: StepRunner | None, clock: Clock | None, past: TimeTravel | None, search: Action | None
+    runner: StepRunner | None,
+    clock: Clock | None,
+    past: TimeTravel | None,
+    search: Action | None,
+    verdict: LatestVerdict = lambda: None,
+    recover: Recover | None = None,
 ) -> dict[str, Action]:
     """Return the available actions, keyed by request path."""
     actions: dict[str, Action] = {}
@@ -30,6 +36,7 @@ def page_actions(
     if runner is not None:
         actions[LIST_ACTIONS] = lambda _: _list_actions(runner, clock)
         actions["do"] = lambda request: _drive(_do(runner, request))
+        actions["next"] = lambda request: _drive(_next(runner, run_next_step(runner, verdict(), recover, request)))
         if clock is not None and past is not None:
             actions["back"] = lambda request: _drive(_go_back(past, runner, clock, request))
     return actions
@@ -89,6 +96,11 @@ def _do(runner: StepRunner, request: dict[str, Any]) -> Work:
             return {"error": str(error), **_recorded_state(runner)}
     sentences = filter(None, (", ".join(descriptions), *ineffective))
     return {"told": ". ".join(sentences), **({"no_effect": True} if ineffective else {}), **_recorded_state(runner)}
+
+
+def _next(runner: StepRunner, work: Work) -> Work:
+    result = yield from work
+    return {**result, **_recorded_state(runner)}
 
 
 def _control_clock(clock: Clock, request: dict[str, Any]) -> dict[str, Any]:

@@ -29,7 +29,7 @@ from raftsim.trace.file import GZIP
 from raftsim.trace.recent_events import BATCH_EVENTS
 from raftsim.web.assets import HEADERS
 from raftsim.web.bundle import served_files
-from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
+from raftsim.web.cluster_control import Clock, LatestVerdict, Recover, StepRunner, TimeTravel
 from raftsim.web.page_actions import LIST_ACTIONS, Action, ActionResult, page_actions
 from raftsim.web.pending_calls import PendingCalls, in_thread
 from raftsim.web.trace_parts import TraceParts
@@ -46,7 +46,6 @@ SHUTDOWN_TIMEOUT_S: Final = 0.1  # grace period on shutdown, after which unfinis
 
 # A feed yields new trace lines. It never blocks, and yields an empty list if there are none.
 Feed = Callable[[], Generator[list[str]]]
-FaultList = Callable[[], list[Any]]  # returns a live cluster's faults in effect, as JSON data
 Tour = Callable[[str], bytes | None]  # returns the trace of the tour run with the given name
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
@@ -64,7 +63,8 @@ class PageServer:
 
     `runner` runs steps for requests that carry the token. `tour` simulates the tour's runs. `search` reruns a scenario
     with changes or searches across many runs, which can be slow. `document` is an HTML page, such as a report, to serve
-    instead of the UI. It must set its own Content Security Policy.
+    instead of the UI. It must set its own Content Security Policy. `verdict` says how the followed cluster is doing,
+    and `recover` restores the quorum of live servers.
     """
 
     def __init__(
@@ -79,7 +79,8 @@ class PageServer:
         other: Path | None = None,
         search: Callable[[dict[str, Any]], ActionResult] | None = None,
         document: str | None = None,
-        faults: FaultList | None = None,
+        verdict: LatestVerdict = lambda: None,
+        recover: Recover | None = None,
     ) -> None:
         self._socket = socket.create_server(("127.0.0.1", port))
         self._port = self._socket.getsockname()[1]
@@ -95,8 +96,9 @@ class PageServer:
         self._past = past
         self._is_simulated = clock is not None
         self._document = document
-        self._faults = faults
-        self._actions = page_actions(runner, clock, past, partial(in_thread, search) if search else None)
+        self._verdict = verdict
+        background_search = partial(in_thread, search) if search else None
+        self._actions = page_actions(runner, clock, past, background_search, verdict, recover)
 
     @property
     def url(self) -> str:
@@ -142,7 +144,7 @@ class PageServer:
         if self._feed is not None:
             yield web.get(PAGE + "live", partial(self._follow, self._feed), allow_head=False)
             yield web.get(PAGE + "cluster", self._describe_cluster)
-            yield web.get(PAGE + "faults", self._list_faults)
+            yield web.get(PAGE + "verdict", self._send_verdict)
         if self._past is not None:
             yield web.get(PAGE + "recorded", partial(self._send_recorded, self._past))
         for name, action in self._actions.items():
@@ -221,11 +223,9 @@ class PageServer:
             raise web.HTTPNotFound
         return web.Response(body=trace, content_type=TRACE_TYPE)
 
-    async def _list_faults(self, _request: web.Request) -> web.Response:
-        """Like the live trace, which also shows the faults, this doesn't require the token."""
-        if self._faults is None:
-            return _json_response(200)
-        return _json_response(200, faults=await self._calls.result(in_thread, self._faults))
+    async def _send_verdict(self, _request: web.Request) -> web.Response:
+        """Like the live trace, which also shows the servers and their faults, this doesn't require the token."""
+        return _json_response(200, verdict=self._verdict())
 
     async def _list_actions(self, action: Action, request: web.Request) -> web.Response:
         if reason := self._access_error(request):

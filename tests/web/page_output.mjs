@@ -9,11 +9,12 @@
  * events, in words. `calls`: the requests of clients. `leases TIME...`: the remaining lease of each server at these
  * times. `errors OTHER...`: the reasons why these traces are invalid. `story`: a sentence for every important event.
  * `milestones`: the sentences about membership changes. `changes`: how each of those changes ended.
- * `outages`: the periods in which no leader could commit.
+ * `outages`: the periods in which no leader could commit. `status`: the status at the end.
  */
 import { readFile } from "node:fs/promises";
 import { leaseLeft } from "../../raftsim/web/static/cluster/leader_lease.js";
 import { agree, at } from "../../raftsim/web/static/cluster/log.js";
+import { pastStatus } from "../../raftsim/web/static/cluster/past_status.js";
 import { firstDifference } from "../../raftsim/web/static/compare/run_differences.js";
 import { linkFaults, linkSentences } from "../../raftsim/web/static/drawing/link_faults.js";
 import { serverStatus } from "../../raftsim/web/static/drawing/server_status.js";
@@ -68,6 +69,7 @@ function changes(run) {
 
 const COMMANDS = {
   changes,
+  status: (run) => pastStatus(run.present, run.names),
   outages: (run) => run.leadership.outages,
   milestones: (run) => [...run.changes.milestones.keys()].map((seq) => run.changes.sentence(seq)),
   calls: (run) => run.history.calls.filter(({ asks }) => asks),

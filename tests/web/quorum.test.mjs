@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withFault } from "../../raftsim/web/static/cluster/active_faults.js";
 import { initialState } from "../../raftsim/web/static/cluster/cluster_state.js";
+import { pastStatus } from "../../raftsim/web/static/cluster/past_status.js";
 import { newestConfig, quorumText, votesText } from "../../raftsim/web/static/cluster/quorum.js";
 import { Names } from "../../raftsim/web/static/trace/names.js";
 
@@ -16,25 +17,36 @@ function state(...cuts) {
 
 const config = (voters, outgoing = [], learners = []) => ({ voters, outgoing, learners });
 
+function status(configuration, moment) {
+  for (const server of moment.servers.values()) server.config = configuration;
+  return pastStatus(moment, names);
+}
+
 test("servers don't count if they're down, isolated, or have a hung disk", () => {
-  const all = state();
-  assert.equal(quorumText(config(["3", "1", "2"]), all, names), "Quorum: 2 of a, b, c. Tolerates 1 failure.");
+  const [all, three] = [state(), config(["1", "2", "3"])];
+  assert.equal(status(three, all).tolerance, 1);
   all.servers.get("a").up = false;
-  assert.match(quorumText(config(["1", "2", "3"]), all, names), /No fault tolerance/);
-  assert.match(quorumText(config(["1", "2", "3"]), state("a b", "a c"), names), /No fault tolerance/);
+  assert.equal(status(three, all).tolerance, 0);
+  assert.equal(status(three, state("a b", "a c")).tolerance, 0);
   const hung = { ...state(), faults: withFault(new Map(), ["disk", "a", "stall", "inf"], 0) };
-  assert.match(quorumText(config(["1", "2", "3"]), hung, names), /No fault tolerance/);
+  assert.equal(status(three, hung).tolerance, 0);
   all.servers.get("b").paused = true;
-  assert.match(
-    quorumText(config(["1", "2", "3"]), all, names),
-    /Too few voters can reach each other to commit anything/,
-  );
+  assert.equal(status(three, all).tolerance, -1);
+});
+
+test("a leader whose followers' disks hang has no quorum", () => {
+  const faults = ["b", "c"].reduce((all, name) => withFault(all, ["disk", name, "stall", "inf"], 0), new Map());
+  const hung = { ...state(), faults };
+  hung.servers.get("a").role = "leader";
+  const { text, health } = status(config(["1", "2", "3"]), hung);
+  assert.deepEqual([text, health], ["Leader a has no quorum (1/3 servers working, 2 required)", "bad"]);
 });
 
 test("a joint configuration needs both halves", () => {
+  assert.equal(quorumText(config(["3", "1", "2"]), names), "Quorum: 2 of a, b, c.");
   assert.equal(
-    quorumText(config(["1", "2", "3"], ["3", "4"], ["4"]), state(), names),
-    "Quorum during the membership change: 2 of a, b, c, and 2 of c, d. No fault tolerance. Non-voter: d.",
+    quorumText(config(["1", "2", "3"], ["3", "4"], ["4"]), names),
+    "Quorum during the membership change: 2 of a, b, c, and 2 of c, d. Non-voter: d.",
   );
 });
 
@@ -55,11 +67,7 @@ test("the reported fault tolerance holds for any set of failures, in both halves
           ),
       );
       const most = Math.min(...stops.map((down) => down.length)) - 1;
-      const expected = most ? `Tolerates ${most} failure${most > 1 ? "s" : ""}` : "No fault tolerance";
-      assert.ok(
-        quorumText(config(voters, outgoing), state(), names).includes(`. ${expected}.`),
-        `${voters} ${outgoing}`,
-      );
+      assert.equal(status(config(voters, outgoing), state()).tolerance, most, `${voters} ${outgoing}`);
     }
   }
 });

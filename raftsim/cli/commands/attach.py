@@ -14,7 +14,7 @@ from raftsim.api_client.tls_options import TlsOptions
 from raftsim.cli.commands.operator_raft import peers_table
 from raftsim.cli.dashboard.app import run_dashboard
 from raftsim.cli.dashboard.full_screen import can_take_over
-from raftsim.cli.page.demo_page import protocol_line, serve_page
+from raftsim.cli.page.demo_page import protocol_line, serve_live_page
 from raftsim.cli.printing.change_output import change_line
 from raftsim.cli.printing.cluster_output import LIST_PEERS, cluster_command, show_next_steps
 from raftsim.cli.printing.terminal import show
@@ -24,10 +24,10 @@ from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.local_cluster.status_changes import Change
 from raftsim.local_cluster.supervise import supervise, watch_changes
+from raftsim.ops.why.monitor import Monitor
 from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
 from raftsim.scenario.language.read_cluster import MAX_NODES
 from raftsim.scenario.live.on_product import product_of
-from raftsim.web.cluster_control import StepRunner
 
 
 def attach(
@@ -41,7 +41,8 @@ def attach(
     warnings.filterwarnings("ignore", r"subprocess \d+ is still running", ResourceWarning)
     with (
         _step_runner(cluster) as runner,
-        serve_page(events.follow, runner, cluster=cluster, port=port) as ui_url,
+        Monitor(cluster) as monitor,
+        serve_live_page(cluster, events.follow, runner, monitor, port) as ui_url,
         Attachment(cluster, ui_url) as attachment,
     ):
         if not plain and can_take_over():
@@ -49,7 +50,7 @@ def attach(
         signals.during(lambda: _print_events(attachment, events, signals))
 
 
-def _step_runner(cluster: LocalCluster) -> AbstractContextManager[StepRunner | None]:
+def _step_runner(cluster: LocalCluster) -> AbstractContextManager[LiveInteractiveSteps | None]:
     """Return the runner for steps that users start from the web UI.
 
     The context manager yields None if the cluster has more servers than a scenario supports.

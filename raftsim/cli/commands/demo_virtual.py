@@ -9,7 +9,7 @@ from secrets import randbelow
 from raftsim.agent.client_environment import client_environment
 from raftsim.agent.deferred_signals import DeferredSignals, Interrupted
 from raftsim.base.errors import Failure
-from raftsim.cli.page.demo_page import print_stopping, protocol_line, serve_page
+from raftsim.cli.page.demo_page import print_stopping, protocol_line, serve_simulated_page
 from raftsim.cli.printing import run_output
 from raftsim.cli.printing.cluster_output import LIST_PEERS, show_next_steps
 from raftsim.cli.printing.terminal import show
@@ -64,7 +64,7 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None, sign
             closing(
                 signals.during(partial(RewindableCluster, scenario, seed, ports, print_line, print_verdict))
             ) as history,
-            serve_page(history.follow, history, history.pace, history) as ui_url,
+            serve_simulated_page(history) as ui_url,
         ):
             ports.link_live_view(ui_url.partition("#")[0])  # without the token
             _show_banner(history.present.target, ports, scenario, seed, ui_url)

@@ -1,39 +1,56 @@
 """Serves the web UI for a running cluster, whether its servers are live or simulated."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
+from functools import partial
+from typing import Any
 
 from raftsim.base.errors import Failure
 from raftsim.cli.page.background_commands import BackgroundCommands
+from raftsim.cli.page.recovery_action import recover
+from raftsim.cli.page.simulated_verdict import watch_verdict
 from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.faults_in_effect import faults_in_effect
-from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
+from raftsim.ops.why.monitor import Monitor
+from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
+from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.web.page_server import Feed, PageServer
 
 
-@contextmanager
-def serve_page(
-    feed: Feed,
-    runner: StepRunner | None = None,
-    clock: Clock | None = None,
-    past: TimeTravel | None = None,
-    *,
-    cluster: LocalCluster | None = None,
-    port: int = 0,
-) -> Iterator[str]:
-    """Serve the web UI and yield its URL.
+def serve_live_page(
+    cluster: LocalCluster, feed: Feed, runner: LiveInteractiveSteps | None, monitor: Monitor, port: int = 0
+) -> AbstractContextManager[str]:
+    """Serve the web UI for a local cluster, and yield its URL. Without a `runner`, it's read-only.
 
-    The UI shows the events from `feed`. Its buttons use `runner` to run steps, `clock` to pause time, and `past` to
-    rewind. The UI lists the faults of a live `cluster`. Raises Failure if it can't listen on `port`.
+    Raises Failure if it can't listen on `port`.
     """
-    # Searches operate on the steps that users ran through the runner.
-    search = BackgroundCommands() if runner else None
-    faults = (lambda: [fault.plain() for fault in faults_in_effect(cluster)]) if cluster else None
+    return _serve(
+        port,
+        feed=feed,
+        runner=runner,
+        search=BackgroundCommands() if runner else None,  # Searches operate on the steps that users ran.
+        verdict=lambda: verdict.plain() if (verdict := monitor.latest()) else None,
+        recover=runner and (lambda confirmed: runner.replace_history(partial(recover, cluster, confirmed))),
+    )
+
+
+def serve_simulated_page(cluster: RewindableCluster) -> AbstractContextManager[str]:
+    """Serve the web UI for a simulated cluster, and yield its URL."""
+    return _serve(
+        0,
+        feed=cluster.follow,
+        runner=cluster,
+        clock=cluster.pace,
+        past=cluster,
+        search=BackgroundCommands(),
+        verdict=watch_verdict(cluster),
+    )
+
+
+@contextmanager
+def _serve(port: int, **parts: Any) -> Iterator[str]:
     try:
-        server = PageServer(
-            port, feed=feed, runner=runner, tour=tour_trace, clock=clock, past=past, search=search, faults=faults
-        )
+        server = PageServer(port, tour=tour_trace, **parts)
     except OSError as error:
         raise Failure(f"can't listen on 127.0.0.1:{port}: {error.strerror}") from None
     with server:

@@ -9,7 +9,13 @@ from typing import Any
 from raftsim.web.search_commands import RUN, search_command
 from raftsim.web.static_site.live_cluster import LiveCluster, Send, send_result
 
-__all__ = ["LiveCluster", "OwnRaft", "Searches"]  # worker.mjs instantiates one of these.
+__all__ = ["OwnRaft", "Searches", "start_cluster"]  # worker.mjs calls one of these.
+
+
+def start_cluster(nodes: int, seed: int, send: Send) -> LiveCluster:
+    from raftsim.cli.page.simulated_verdict import watch_verdict  # noqa: PLC0415 - the other workers don't need it
+
+    return LiveCluster(nodes, seed, send, watch_verdict)
 
 
 class Searches:

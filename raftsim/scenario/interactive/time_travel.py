@@ -20,6 +20,7 @@ from raftsim.scenario.interactive.virtual_cluster import ClientPorts, VirtualClu
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import Report
+from raftsim.sim.world import World
 
 
 class RewindableCluster:
@@ -44,6 +45,7 @@ class RewindableCluster:
         self._on_output = on_output
         self._requests: deque[GoBackRequest] = deque()
         self._on_arrival: Callable[[], None] | None = None  # called when the replay reaches its target
+        self.between_events: Callable[[World], None] = lambda _: None  # not called during a replay
         self._reseeds = 0  # number of reseeds so far
         self.present = self._make()
 
@@ -97,6 +99,7 @@ class RewindableCluster:
 
     def _handle_requests(self) -> None:
         """Reply to a rewind request that has completed, and handle new requests. Called between events."""
+        self.between_events(self.present.target.world)
         if self._on_arrival is not None:
             self._on_arrival()
             self._on_arrival = None

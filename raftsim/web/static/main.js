@@ -18,7 +18,7 @@ import {
   startTest,
   watchLoading,
 } from "./page/server_requests.js";
-import { detachFromUrl, urlValue } from "./page/url_state.js";
+import { detachFromUrl, reloadOnNewToken, urlValue } from "./page/url_state.js";
 import { ClusterStart } from "./panels/cluster_start.js";
 import { help, listen } from "./panels/keys.js";
 import { LecturerWindow } from "./panels/lecturer_window.js";
@@ -27,6 +27,7 @@ import { PlanSteps } from "./panels/plan_steps.js";
 import { Presentation } from "./panels/presentation.js";
 import { firstEvent, RunView } from "./panels/run_view.js";
 import { followCluster } from "./run/live_trace.js";
+import { followVerdict } from "./run/live_verdict.js";
 import { readTrace } from "./run/read_trace.js";
 import { SimulatedClock } from "./run/simulated_clock.js";
 import { BadTrace } from "./trace/trace_format.js";
@@ -51,6 +52,7 @@ const timeTravel = new TimeTravel(
 const presentation = new Presentation(() => viewer?.showPanel("logs"));
 let reading = new AbortController();
 byId("not-started").remove();
+reloadOnNewToken();
 
 /** Close the current view so that it doesn't write its position into the next view's URL. */
 function closeView() {
@@ -97,6 +99,10 @@ function showPartial(run) {
 
 /** @param {string} title @param {string} text */
 function welcome(title, text) {
+  document.title = "raftsim";
+  setText(byId("title"), "raftsim"); // the header may still describe the previous run
+  setText(byId("facts"), "");
+  setAttributes(byId("headline"), { hidden: true });
   setAttributes(byId("player"), { hidden: true });
   setAttributes(byId("welcome"), { hidden: false });
   setAttributes(byId("welcome-ways"), { hidden: true });
@@ -196,6 +202,10 @@ if (embeddedTrace?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) 
   const start = watchLoading && new ClusterStart(watchLoading, watch);
   welcome("Connecting to the cluster", start ? "Loading the simulator…" : "Looking for it on this machine…");
   [clock, isSimulated] = await Promise.all([SimulatedClock.find(), fetchIsSimulated()]);
+  void followVerdict(
+    () => !!viewer?.run.live,
+    () => viewer?.player.changed(),
+  );
   let at = start ? "" : urlValue("at"); // the past time that was displayed before a reload
   followCluster(
     (run) => {

@@ -9,6 +9,7 @@ from raftsim.base.errors import Refused
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.read_cluster import MAX_NODES
 from raftsim.scenario.language.read_scenario import scenario_from_head
+from raftsim.web.cluster_control import LatestVerdict
 from raftsim.web.page_actions import page_actions
 
 Send = Callable[[str], None]
@@ -19,10 +20,10 @@ WARMUP_S: Final = 2.0  # simulated up front, so the cluster already has a leader
 class LiveCluster:
     """A simulated cluster that advances on each call to `turn` and passes new trace lines to `send`.
 
-    Raises ValueError if `nodes` is out of range.
+    `watch` supplies the cluster's verdict. Raises ValueError if `nodes` is out of range.
     """
 
-    def __init__(self, nodes: int, seed: int, send: Send) -> None:
+    def __init__(self, nodes: int, seed: int, send: Send, watch: Callable[[RewindableCluster], LatestVerdict]) -> None:
         if not 1 <= nodes <= MAX_NODES:
             raise ValueError(f"a simulated cluster must have 1 to {MAX_NODES} servers, got {nodes}")
         scenario = scenario_from_head({"name": "demo", "disks": {"form": "bytes"}, "cluster": {"nodes": nodes}}, "")
@@ -30,7 +31,9 @@ class LiveCluster:
         cluster.pace.step(WARMUP_S)
         while cluster.present.target.now() < WARMUP_S:
             cluster.turn()
-        self._actions = page_actions(cluster, cluster.pace, cluster, None)
+        verdict = watch(cluster)
+        self._actions = page_actions(cluster, cluster.pace, cluster, None, verdict)
+        self._actions["verdict"] = lambda _: {"verdict": verdict()}
         self._lines = cluster.follow()
         self._send = send
 

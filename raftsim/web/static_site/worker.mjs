@@ -68,7 +68,7 @@ try {
   else if (params.has("test")) host = requests.OwnRaft(send);
   else {
     const seed = Number(params.get("seed") ?? Math.floor(Math.random() * 2 ** 32));
-    host = requests.LiveCluster(Number(params.get("nodes") ?? 5), seed, send);
+    host = requests.start_cluster(Number(params.get("nodes") ?? 5), seed, send);
     turn(host);
   }
   queued.splice(0).forEach(handle);

@@ -8,8 +8,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.cli.page.worker_entry import Searches
-from raftsim.web.static_site.live_cluster import LiveCluster
+from raftsim.cli.page.worker_entry import Searches, start_cluster
 from raftsim.web.static_site.python_archive import _imported_modules, _source
 from tests.interpreters import PYODIDE
 
@@ -26,7 +25,7 @@ class Page:
 
     def __init__(self) -> None:
         self.lines: list[str] = []
-        self.cluster = LiveCluster(3, 1, lambda text: self.lines.extend(text.split("\n")))
+        self.cluster = start_cluster(3, 1, lambda text: self.lines.extend(text.split("\n")))
         self.cluster.turn()
         assert any('"role":"leader"' in line for line in self.lines)
 
@@ -51,7 +50,7 @@ def test_actions_and_undo() -> None:
 
 def test_invalid_server_count_is_rejected() -> None:
     with pytest.raises(ValueError, match="must have 1 to 9 servers, got 10"):
-        LiveCluster(10, 1, print)
+        start_cluster(10, 1, print)
 
 
 def search(**body: str) -> str:

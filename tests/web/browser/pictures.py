@@ -59,10 +59,10 @@ def peer_removal(page: Page) -> None:
             page.get_by_role("button", name="Write").click()
             expect(page.locator("#rows .applied .command")).to_have_count(3)
             for button, part, text, name in (
-                ("Kill the leader", "#headline", re.compile(r"Leader: n\d \(2/3"), "live"),
+                ("Kill the leader", "#headline", re.compile(r"leader n\d, 2/3"), "live"),
                 ("Remove", "#change-response", "200 OK", "peer-removal"),
             ):
-                page.locator(".next", has_text=button).click()
+                page.get_by_role("button", name=button).click()
                 expect(page.locator(part)).to_contain_text(text)
                 expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")  # slow motion is over
                 page.mouse.move(0, 0)

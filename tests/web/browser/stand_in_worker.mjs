@@ -7,6 +7,7 @@ const waiting = [];
 self.onmessage = async ({ data: { number, path, body } }) => {
   const send = (/** @type {string} */ text) => postMessage({ number, text });
   if (path === "actions") return waiting.push(send);
+  if (path === "verdict") return send('{"verdict": null}');
   if (path === "recorded") return send(await recordedRun());
   if (path !== "search") return send(JSON.stringify({ told: `${path} ${body}`, script: "name: by-hand\n" }));
   const { scenario, seed, mutant } = JSON.parse(body);

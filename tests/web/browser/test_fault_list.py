@@ -1,16 +1,11 @@
 """The web UI lists the faults in effect, and shares them with the command line."""
 
-from contextlib import closing
-
 import pytest
 from playwright.async_api import expect
 
-from raftsim.cli.page.demo_page import serve_page
 from raftsim.local_cluster.cluster_spec import ClusterSpec
-from raftsim.local_cluster.merged_events import MergedEvents
-from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
 from tests.cli.terminal import run
-from tests.web.browser.live import running
+from tests.web.browser.live import controls, running
 from tests.web.browser.look import assert_accessible
 
 pytestmark = pytest.mark.live
@@ -22,9 +17,7 @@ async def test_faults_from_the_command_line_are_listed_and_kept(visit, tmp_path)
 
     with (
         running(tmp_path / "clusters", ClusterSpec(http_port=0, rpc_port=0, faults=True)) as cluster,
-        closing(LiveInteractiveSteps(cluster)) as steps,
-        MergedEvents(cluster) as events,
-        serve_page(events.follow, steps, cluster=cluster) as address,
+        controls(cluster) as (address, steps),
     ):
         page = await visit(address)
         faults = page.get_by_role("list", name="Faults in effect").get_by_role("listitem")

@@ -8,8 +8,8 @@ from contextlib import ExitStack
 import pytest
 from playwright.async_api import expect
 
+from raftsim.cli.page.demo_page import serve_simulated_page
 from raftsim.scenario.language.read_scenario import scenario_from_head
-from raftsim.web.page_server import PageServer
 from tests.docs.pages import DOCS
 from tests.scenario.interactive.serving import remembered
 from tests.web.browser.labels import label_problems
@@ -38,13 +38,13 @@ HEADER_GROWTH = """(text) => {
 
 @pytest.fixture(scope="module")
 def address() -> Iterator[str]:
-    with remembered() as (history, _), PageServer(0, None, history.follow, history, clock=history.pace) as server:
-        yield server.url
+    with remembered() as (history, _), serve_simulated_page(history) as url:
+        yield url
 
 
 async def test_status_actions_and_events_fit_without_scrolling(visit: Visit, address: str) -> None:
     page = await visit(address)
-    await expect(page.locator("#headline")).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
+    await expect(page.locator("#headline")).to_have_text(re.compile("Healthy: leader n[123], 3/3 servers up"))
     for (width, height), parts in SCREENS.items():
         await page.set_viewport_size({"width": width, "height": height})
         for part in parts:
@@ -60,8 +60,8 @@ async def test_main_panels_still_fit_after_writes_and_faults(visit: Visit, serve
     stack = ExitStack()
     history, _ = await asyncio.to_thread(stack.enter_context, remembered(scenario))
     try:
-        with PageServer(0, None, history.follow, history, clock=history.pace) as server:
-            page = await visit(server.url)
+        with serve_simulated_page(history) as url:
+            page = await visit(url)
             await expect(page.locator(".server.leader")).to_be_visible()
             await asyncio.wrap_future(history.do({"put": 40}))
             await page.get_by_label("Value").fill("a value that's far too long for a log cell or for the diagram")
@@ -98,7 +98,7 @@ async def test_other_panels_are_a_click_away_and_stay_in_the_link(visit: Visit, 
 
 async def test_long_headline_does_not_move_the_buttons(visit: Visit, address: str) -> None:
     page = await visit(address, width=1280)
-    await expect(page.locator("#headline")).to_contain_text("Leader")
+    await expect(page.locator("#headline")).to_contain_text("Healthy")
     headline = "(!) No new leader yet: n3 (term 1) is isolated but doesn't know it (replay)"
     assert await page.evaluate(HEADER_GROWTH, headline) == 0
 
@@ -133,13 +133,13 @@ async def test_common_actions_work_without_a_selection(visit: Visit, address: st
     page = await visit(address)
     headline, done = page.locator("#headline"), page.locator("#done")
     act = page.get_by_role("region", name="Actions")
-    await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
+    await expect(headline).to_have_text(re.compile("Healthy: leader n[123], 3/3 servers up"))
     await act.get_by_role("button", name="Write").click()
     await expect(done).to_have_text(re.compile("Wrote web/x = 1 through n[123], and a majority committed it."))
     await expect(act.get_by_label("Value")).to_have_value("2")
     await act.get_by_role("button", name="Kill the leader").click()
     await expect(done).to_have_text(re.compile("Killed n[123]."))
-    await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(2/3 servers up\)"))
+    await expect(headline).to_have_text(re.compile("Degraded: leader n[123], 2/3 servers up"))
     await expect(page.locator("#result")).to_have_text(
         re.compile(r"n[123] stopped committing at [\d.]+ s: no leader for [\d.]+ m?s, until n[123] could commit")
     )
@@ -147,21 +147,21 @@ async def test_common_actions_work_without_a_selection(visit: Visit, address: st
     await expect(done).to_have_text("A split vote needs at least two running servers besides the leader.")
     await act.get_by_role("button", name="Heal and restart all").click()
     await expect(done).to_have_text(re.compile("Restarted n[123]."))
-    await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
+    await expect(headline).to_have_text(re.compile("Healthy: leader n[123], 3/3 servers up"))
     await act.get_by_role("button", name="Split the vote").click()
     await expect(done).to_have_text(re.compile("n[123] and n[123] request votes at the same time"))
     # Each candidate gets only its own vote, so the next term has no leader.
     await expect(page.locator("#told")).to_contain_text(
         re.compile("starts an election in term (\\d+).*starts an election in term \\1")
     )
-    await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(2/3 servers reachable\)"))
+    await expect(headline).to_have_text(re.compile("Degraded: leader n[123], 2/3 servers reachable"))
     await page.keyboard.press("Shift+H")
-    await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
+    await expect(headline).to_have_text(re.compile("Healthy: leader n[123], 3/3 servers up"))
 
 
 async def test_presentation_mode(visit: Visit, address: str) -> None:
     page = await visit(address, width=1280)
-    await expect(page.locator("#headline")).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
+    await expect(page.locator("#headline")).to_have_text(re.compile("Healthy: leader n[123], 3/3 servers up"))
     await page.keyboard.press("Shift+P")
     for part in ("#headline", "#ring", "#rows", "#what"):
         await expect(page.locator(part)).to_be_in_viewport(ratio=1)

@@ -7,7 +7,6 @@ import asyncio
 import os
 import re
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -17,14 +16,12 @@ import pytest
 import pytest_asyncio
 from playwright.async_api import Page, expect
 
+from raftsim.cli.page.demo_page import serve_simulated_page
 from raftsim.local_cluster.cluster_spec import ClusterSpec
-from raftsim.local_cluster.merged_events import MergedEvents
-from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
 from raftsim.web.cluster_control import StepRunner
-from raftsim.web.page_server import PageServer
 from tests.scenario.interactive.serving import remembered
 from tests.web.browser.labels import label_problems
-from tests.web.browser.live import running
+from tests.web.browser.live import controls, running
 from tests.web.browser.look import assert_accessible, open_panels
 from tests.web.browser.visit import Visit
 
@@ -66,16 +63,14 @@ class Servers:
 @pytest.fixture(params=["simulated", pytest.param("live", marks=pytest.mark.live)])
 def servers(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Servers]:
     if request.param == "simulated":
-        with remembered() as (history, ports), PageServer(0, None, history.follow, history, clock=history.pace) as ui:
-            yield Servers(request.param, ui.url, history, ports.address)
+        with remembered() as (history, ports), serve_simulated_page(history) as url:
+            yield Servers(request.param, url, history, ports.address)
         return
     with (
         running(tmp_path, ClusterSpec(3, 0, 0, faults=True)) as cluster,
-        closing(LiveInteractiveSteps(cluster)) as runner,
-        MergedEvents(cluster) as events,
-        PageServer(0, feed=events.follow, runner=runner) as ui,
+        controls(cluster) as (url, runner),
     ):
-        yield Servers(request.param, ui.url, runner, lambda name: cluster.nodes[name].plan.http_address)
+        yield Servers(request.param, url, runner, lambda name: cluster.nodes[name].plan.http_address)
 
 
 @pytest_asyncio.fixture(loop_scope="session")
@@ -135,13 +130,14 @@ async def test_removal_commits(page: Page, servers: Servers) -> None:
     await expect(page.locator("#membership")).to_be_hidden()
 
 
-async def test_highlighted_actions_lead_through_a_removal(page: Page) -> None:
+async def test_suggested_actions_lead_through_a_removal(page: Page) -> None:
     await page.get_by_role("navigation").get_by_role("button", name="Logs").click()  # back to the first screen
     await page.set_viewport_size({"width": 1366, "height": 768})
     highlighted = page.locator("#actions .next")
-    for label in ("Kill the leader", "Remove n2"):
-        await expect(highlighted).to_have_text([label])
-        await highlighted.click()
+    await expect(highlighted).to_have_text(["Kill the leader"])
+    await highlighted.click()
+    await expect(highlighted).to_have_text(["Start n2"])
+    await page.get_by_role("button", name="Remove n2").click()
     await expect(page.locator("#change-response")).to_contain_text("200 OK")
     await expect(highlighted).to_have_text(["Add a voter"])  # killing one of two voters would end the quorum
     await expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")

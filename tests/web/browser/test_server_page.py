@@ -2,19 +2,15 @@
 
 import json
 import re
-from contextlib import closing
 from urllib.request import Request, urlopen
 
 import pytest
 from playwright.async_api import expect
 
-from raftsim.cli.page.demo_page import serve_page
 from raftsim.local_cluster.attachment import Attachment
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
-from raftsim.local_cluster.merged_events import MergedEvents
-from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
-from tests.web.browser.live import running
+from tests.web.browser.live import controls, running
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
@@ -48,9 +44,7 @@ async def test_page_links_to_the_read_only_live_view(visit: Visit, cluster: Loca
     await expect(page.get_by_text("raftsim ui -attach")).to_be_visible()
     await expect(page.get_by_role("link", name="Open the live view")).to_be_hidden()
     with (
-        MergedEvents(cluster) as events,
-        closing(LiveInteractiveSteps(cluster)) as steps,
-        serve_page(events.follow, steps) as address,
+        controls(cluster) as (address, _),
         Attachment(cluster, address),
     ):
         token = address.partition("#token=")[2]

@@ -10,12 +10,12 @@ import pytest
 from playwright.async_api import Locator, Page, TimeoutError, expect
 
 from raftsim.check.violation import Violation
-from raftsim.cli.page.background_commands import BackgroundCommands
+from raftsim.cli.page.demo_page import serve_simulated_page
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.trace.file import TraceReader
-from raftsim.web.page_server import PageServer
 from tests.scenario.interactive.serving import remembered
 from tests.web.browser.conftest import ON_PYODIDE
+from tests.web.browser.live import follow_to_health
 from tests.web.browser.look import assert_accessible, assert_fits, open_panels
 from tests.web.browser.visit import Visit
 
@@ -49,15 +49,10 @@ def history() -> Iterator[RewindableCluster]:
         yield history
 
 
-def serving(history: RewindableCluster) -> PageServer:
-    """Serve the web UI as `raftsim demo` does."""
-    return PageServer(0, None, history.follow, history, clock=history.pace, past=history, search=BackgroundCommands())
-
-
 @pytest.fixture(scope="module")
 def server(history: RewindableCluster) -> Iterator[str]:
-    with serving(history) as server:
-        yield server.url
+    with serve_simulated_page(history) as url:
+        yield url
 
 
 @pytest.fixture(scope="module")
@@ -96,7 +91,7 @@ async def test_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
     await expect(clock).not_to_have_text(held)
     await expect(leader).not_to_be_visible()
     await page.keyboard.press("Shift+A")
-    await expect(page.locator("#done")).to_have_text(re.compile("Adjusted the clock on n[123]."))
+    await expect(page.locator("#done")).to_have_text(re.compile("n[123] timed out, and is asking for votes."))
     await page.locator("#speed").select_option("1")
     await expect(play).to_have_attribute("aria-pressed", "true")
     await expect(leader).to_be_visible()  # perhaps the third server: it may refuse a vote so soon after the crash
@@ -108,6 +103,15 @@ async def test_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
     await expect(played.get_by_role("heading", name="by-hand")).to_be_visible()
     await open_panels(played, "Checks")
     await expect(played.get_by_role("button", name="What if Raft had a bug?")).to_be_visible()
+
+
+async def test_highlighted_button_follows_the_verdict(visit: Visit, address: str) -> None:
+    page = await opened(visit, address)
+    await follow_to_health(page)
+    await page.get_by_role("button", name="Kill the leader").click()
+    await expect(page.locator("#headline")).to_contain_text(re.compile("Degraded: leader n[123], 2/3 servers up"))
+    await follow_to_health(page)
+    await expect(page.locator("#top-tolerance")).to_have_text("1 failure")
 
 
 @pytest.mark.timeout(900)
@@ -211,8 +215,8 @@ async def to_a_message(page: Page) -> Locator:
 
 @pytest.fixture
 def new_server() -> Iterator[str]:
-    with remembered() as (history, _), serving(history) as server:
-        yield server.url
+    with remembered() as (history, _), serve_simulated_page(history) as url:
+        yield url
 
 
 async def test_message_is_not_offered_again_after_its_release(new_server: str, visit: Visit) -> None:

@@ -7,15 +7,17 @@ import { statusText } from "../drawing/server_status.js";
 import { byId, focusInside, h, setAttributes, setText } from "../page/dom.js";
 import { doStep, fetchActions } from "../page/server_requests.js";
 import { urlValue } from "../page/url_state.js";
+import { liveVerdict } from "../run/live_verdict.js";
 import { lastOutage } from "../run/outage.js";
-import { KILL_LEADER, LEADER_ACTIONS, repairs, splitVote } from "./cluster_actions.js";
+import { BusyButtons } from "./busy_buttons.js";
+import { KILL_LEADER, LEADER_ACTIONS, splitVote, startElection } from "./cluster_actions.js";
 import { cancelLast, doAfterDelay } from "./delayed_actions.js";
-import { showFaults } from "./fault_list.js";
+import { drawFaults } from "./fault_list.js";
 import { MessageControls } from "./message_controls.js";
-import { nextStep } from "./next_step.js";
+import { NEXT, runNextStep, suggestion } from "./next_step.js";
 import { PartitionControls } from "./partition_controls.js";
 import { ReadOnlyNotice } from "./read_only_notice.js";
-import { faultActions, nextLeader, serverActions, timeOut } from "./server_actions.js";
+import { faultActions, serverActions, timeOut } from "./server_actions.js";
 
 /** @typedef {import("../page/server_requests.js").Step} Step */
 /** @typedef {import("../run/player.js").Moment} Moment */
@@ -33,6 +35,7 @@ export class ActionsPanel {
   #holds = {};
   /** All steps so far, as a scenario. */
   #script = "";
+  #busy = new BusyButtons(byId("actions"));
   #drawn = "";
   #drawnSuggestions = "";
   #faults = 0;
@@ -52,7 +55,6 @@ export class ActionsPanel {
     this.now = now;
     this.choose = choose;
     void this.#start();
-    void showFaults(() => !!this.moment()?.run.lost);
   }
 
   async #start() {
@@ -64,23 +66,18 @@ export class ActionsPanel {
     }
     for (const [id, act] of Object.entries({
       split: () => this.#onCluster("Split the vote", splitVote),
-      repair: () => this.#onCluster("Heal and restart all", repairs),
+      repair: () => this.#runStep("Heal and restart all", { repair: "all" }),
       unchoose: () => this.choose(this.#chosen),
       "heal-links": () => this.#runStep("Heal all links", { heal: "all" }),
       join: () => this.#runStep("Add a server", { join: 1 }),
       align: () => this.#runStep("Time out all servers", timeOut("all")),
-      spread: () => {
-        const moment = this.moment();
-        const name = moment && nextLeader(moment.run);
-        if (name) this.#runStep(`Time out ${name}`, timeOut(name));
-        else setText(byId("done"), "No server is eligible for election.");
-      },
+      spread: () => this.#onCluster("Start an election", startElection),
       cut: () => this.#changeLink("Cut", { cut: true }),
       change: () => {
         const [property, value] = byId("flaw").value.split(" ");
         this.#changeLink("Change", { [property]: value });
       },
-      read: () => this.#request({ get: this.#path }),
+      read: () => byId("variable").reportValidity() && this.#request({ get: this.#path }),
       copy: () => navigator.clipboard.writeText(this.#script).then(() => setText(byId("done"), "Copied.")),
     })) {
       byId(id).addEventListener("click", act);
@@ -118,20 +115,20 @@ export class ActionsPanel {
     const key = `${chosen} ${server && statusText(server)} ${this.#actions.map(({ label }) => label)} ${run.names.ids.size}`;
     if (key !== this.#drawn) this.#drawActions(chosen, run, server ? statusText(server) : "");
     this.#drawn = key;
-    this.#drawNextStep(nextStep(run, chosen, Object.keys(this.#holds).length > 0));
+    this.#drawNextStep(suggestion(liveVerdict()));
+    drawFaults(liveVerdict()?.faults ?? []);
     this.#messageControls?.draw(moment, this.#holds);
     this.#partitionControls?.draw(moment);
     this.#focusActions();
   }
 
   /**
-   * Reload the held messages after a new fault, which may have come from another tab.
+   * Reload the script and the held messages after a new fault, which may have come from another tab.
    * @param {number} last the event number of the latest fault
    */
   async #reloadHolds(last) {
     if (last === this.#faults) return;
     this.#faults = last;
-    if (!Object.keys(this.#holds).length) return;
     const { script, holds } = await fetchActions();
     if (script !== undefined) this.#showScript(script, holds);
   }
@@ -156,9 +153,9 @@ export class ActionsPanel {
 
   /**
    * Show the advice, add buttons for the suggested actions that don't have one, and highlight the first.
-   * @param {import("./next_step.js").NextStep} next
+   * @param {import("./next_step.js").Suggestion} next
    */
-  #drawNextStep({ advice, actions, repairsAll }) {
+  #drawNextStep({ advice, command = "", actions }) {
     const suggested = actions.filter(({ step }) => this.#isOffered(step));
     const steps = this.#actions.map(({ step }) => JSON.stringify(step));
     // A selected server has its own Kill button.
@@ -171,10 +168,12 @@ export class ActionsPanel {
     }
     this.#drawnSuggestions = drawn;
     setText(byId("advice"), advice);
+    setText(byId("advice-command"), command);
+    // Until an action has finished, the verdict may still suggest it or only see half of its effect.
+    setAttributes(byId("suggested"), { "aria-disabled": this.#busy.count > 0 && "true" });
     const first = suggested[0] && JSON.stringify(suggested[0].step);
     for (const button of byId("actions").querySelectorAll("[data-step]"))
       button.classList.toggle("next", button.dataset.step === first);
-    byId("repair").classList.toggle("next", !!repairsAll);
   }
 
   /** Run a keyboard command, and return whether this panel handled it. @param {string} command */
@@ -192,7 +191,7 @@ export class ActionsPanel {
     else if (key === "r") focusInside(byId("value"));
     else if (key === "m") focusInside(this.#messageControls?.firstControl);
     else if (key === "g") focusInside(this.#partitionControls?.firstControl);
-    else if (action) void this.#runStep(action.label, action.step);
+    else if (action) byId("verbs").children[this.#actions.indexOf(action)].click();
     else setText(byId("done"), "Select a server first by pressing its number.");
     return true;
   }
@@ -271,12 +270,12 @@ export class ActionsPanel {
   }
 
   /** @param {Step} step */
-  #isOffered = (step) => this.#steps.has(Object.keys(step)[0]);
+  #isOffered = (step) => NEXT in step || this.#steps.has(Object.keys(step)[0]);
 
   /** @param {string} label @param {Step} step */
   #runStep = (label, step) => {
     this.now();
-    return this.showResult(label, doStep(step));
+    return this.showResult(label, NEXT in step ? runNextStep(label) : doStep(step));
   };
 
   /**
@@ -285,11 +284,12 @@ export class ActionsPanel {
    */
   async showResult(label, response) {
     setText(byId("done"), `${label}…`);
-    const result = await response;
+    const result = await this.#busy.during(response);
     const { told: description, error, script, holds } = result;
     setAttributes(byId("done"), { class: error ? "refused" : null });
     setText(byId("done"), this.#asSentence(error ?? description ?? ""));
     if (script !== undefined) this.#showScript(script, holds);
+    this.draw();
     return result;
   }
 

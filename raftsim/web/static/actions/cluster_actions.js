@@ -1,7 +1,7 @@
 /** Cluster-wide actions, which don't need a selected server. Each one expands to several scenario steps. */
 
-import { activeFaults } from "../cluster/active_faults.js";
-import { newestConfig } from "../cluster/quorum.js";
+import { pastStatus } from "../cluster/past_status.js";
+import { nextLeader, timeOut } from "./server_actions.js";
 
 /** @typedef {import("../page/server_requests.js").Step} Step */
 /** @typedef {import("../run/run.js").Run} Run */
@@ -37,29 +37,18 @@ export function splitVote({ present }) {
 }
 
 /**
- * Clear all link, disk, and clock faults, and resume or restart every member.
- * @param {Pick<Run, "present" | "names">} run @returns {ClusterAction}
+ * Start an election that one server can win. Servers ignore a candidate while they hear from a leader, so a working
+ * leader has to ask for the election.
+ * @param {Run} run @returns {ClusterAction}
  */
-export function repairs({ present, names }) {
-  const { servers, faults, cuts, time } = present;
-  const config = newestConfig([...servers.values()]);
-  const members = config && [...config.voters, ...config.outgoing, ...config.learners];
-  const membersWhere = (/** @type {(server: import("../cluster/cluster_state.js").Server) => boolean} */ predicate) =>
-    [...servers]
-      .filter(([name, server]) => predicate(server) && (members?.includes(names.ids.get(name)) ?? true))
-      .map(([name]) => name);
-  const active = activeFaults(faults, time);
-  const faultsOf = (/** @type {string} */ kind) => active.filter(({ target }) => target[0] === kind);
-  const disks = new Set(faultsOf("disk").map(({ target }) => target[1]));
-  const clocks = faultsOf("clock").filter(({ values }) => Number(values[0]) !== 1);
-  const pausedServers = membersWhere(({ paused }) => paused);
-  const down = membersWhere(({ up }) => !up);
-  const steps = [
-    ...(cuts.size || faultsOf("link").length || faultsOf("clog").length ? [{ heal: "all" }] : []),
-    ...[...disks].map((node) => ({ disk: { node, repair: true } })),
-    ...clocks.map(({ target }) => ({ clock: { node: target[1], rate: 1 } })),
-    ...(pausedServers.length ? [{ resume: pausedServers }] : []),
-    ...(down.length ? [{ restart: down }] : []),
-  ];
-  return steps.length ? { steps } : { steps, message: "Nothing to heal or restart" };
+export function startElection(run) {
+  const name = nextLeader(run);
+  if (!name) return { steps: [], message: "No other voter is running, so no server can start an election" };
+  const { leader, tolerance } = pastStatus(run.present, run.names);
+  if (tolerance !== null && tolerance < 0) {
+    return { steps: [], message: "There's no election, because too few voters can reach each other to elect anyone" };
+  }
+  return leader
+    ? { steps: [{ transfer: name }], message: `${leader} asked ${name} to start an election, and ${name} won it` }
+    : { steps: [timeOut(name)], message: `${name} timed out, and is asking for votes` };
 }

@@ -8,11 +8,6 @@ const MAX_CONTROLLED_SERVERS = 9;
 export class ReadOnlyNotice {
   #token = urlValue("token");
 
-  constructor() {
-    // Pasting the full URL changes only the fragment, and browsers don't reload the page for that.
-    addEventListener("hashchange", () => urlValue("token") && urlValue("token") !== this.#token && location.reload());
-  }
-
   /** @param {import("../run/run.js").Run} run */
   draw(run) {
     const isTooLarge = run.present.servers.size > MAX_CONTROLLED_SERVERS;

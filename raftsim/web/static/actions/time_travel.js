@@ -32,6 +32,7 @@ export class TimeTravel {
     const canRewind = !!this.clock() && !!moment?.run.served && !moment.live && !moment.returns;
     setAttributes(byId("undo"), { hidden: !this.clock() });
     setAttributes(byId("back"), { hidden: !canRewind });
+    setAttributes(byId("paused"), { hidden: this.clock()?.speed !== 0 || !moment?.live });
     if (canRewind) setText(byId("undone"), `discards the last ${duration(moment.run.end - moment.time)}`);
   }
 

@@ -105,7 +105,7 @@ const HANDLERS = {
     state.flying.set(event.seq, { seq: event.seq, time: event.time, src, dst, message, copies: 1 });
     if (state.flying.size > MAX_IN_FLIGHT) state.flying.delete(state.flying.keys().next().value ?? 0);
     if (message.type === "VoteReply" && message.granted && !message.pre) server.heard = event.time;
-    if (message.type === "AppendReply") server.incarnation = message.incarnation ?? null;
+    if (["AppendReply", "Vote", "VoteReply"].includes(message.type)) server.incarnation = message.incarnation ?? null;
     if (server.lease)
       server.lease = withSent(server.lease, message, event.time + clockOffset(state.faults, event.node, event.time));
   },

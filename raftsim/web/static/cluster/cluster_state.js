@@ -27,7 +27,7 @@ import { EMPTY } from "./log.js";
  * - `log` is the in-memory log, and `disk` is the durable log.
  * - `heard` is when the server last reset its election timer.
  * - `cut` is the log as it was before the last truncation.
- * - `incarnation` identifies the disk that it last replied with, or is null if it hasn't replied since it started.
+ * - `incarnation` identifies the disk that its last message named, or is null if none has since it started.
  * - `incoming` is how much of a snapshot has been received.
  * - `votes` lists the servers that voted for it, and `match` holds each peer's match index. Both are reset when its
  *   role changes.

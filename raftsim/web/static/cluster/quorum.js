@@ -1,7 +1,6 @@
-/** Describes the quorum: who the voters are, how many votes are required, and how many failures are tolerated. */
+/** Describes the quorum: who the voters are, and how many votes are required. */
 
 import { count } from "../page/number_format.js";
-import { activeFaults } from "./active_faults.js";
 import { agree, at, EMPTY } from "./log.js";
 
 /** @typedef {import("./cluster_state.js").State} State */
@@ -23,8 +22,8 @@ export function newestConfig(servers) {
   return configured[0]?.config ?? null;
 }
 
-/** @param {any} config the active configuration @param {State} state @param {Names} names */
-export function quorumText({ voters, outgoing, learners }, state, names) {
+/** @param {any} config the active configuration @param {Names} names */
+export function quorumText({ voters, outgoing, learners }, names) {
   const toNames = (/** @type {string[]} */ ids) => ids.map((id) => names.of(id)).sort();
   const halves = [voters, outgoing].filter((half) => half.length).map(toNames);
   const list = (/** @type {string[]} */ half) =>
@@ -32,25 +31,9 @@ export function quorumText({ voters, outgoing, learners }, state, names) {
       ? count(half.length, "server")
       : half.join(", ");
   const required = halves.map((half) => `${majority(half)} of ${list(half)}`).join(", and ");
-  const tolerated = failuresTolerated(halves, state);
-  const tolerance =
-    tolerated < 0
-      ? "Too few voters can reach each other to commit anything"
-      : tolerated
-        ? `Tolerates ${tolerated} failure${tolerated > 1 ? "s" : ""}`
-        : "No fault tolerance";
   const nonVoters = `Non-voter${learners.length > 1 ? "s" : ""}: ${list(toNames(learners))}.`;
   const label = outgoing.length ? "Quorum during the membership change" : "Quorum";
-  return `${label}: ${required}. ${tolerance}.${learners.length ? ` ${nonVoters}` : ""}`;
-}
-
-/**
- * Return how many more failures the cluster can tolerate. The result is negative if there's no quorum.
- * @param {{voters: string[], outgoing: string[]}} config @param {State} state @param {Names} names
- */
-export function faultTolerance({ voters, outgoing }, state, names) {
-  const halves = [voters, outgoing].filter((half) => half.length).map((half) => half.map((id) => names.of(id)));
-  return failuresTolerated(halves, state);
+  return `${label}: ${required}.${learners.length ? ` ${nonVoters}` : ""}`;
 }
 
 /**
@@ -84,28 +67,4 @@ export function votesText({ up, role, votes, config }) {
 }
 
 /** @param {string[]} voters */
-const majority = (voters) => (voters.length >> 1) + 1;
-
-/**
- * Return how many more failures the cluster can tolerate, as seen from the best-connected voter. The result is negative
- * if there's no quorum.
- * @param {string[][]} halves @param {State} state
- */
-function failuresTolerated(halves, { servers, cuts, faults, time }) {
-  const stalls = activeFaults(faults, time).filter(({ target }) => target[0] === "disk" && target[2] === "stall");
-  const stalled = new Set(stalls.map(({ target }) => target[1])); // a stalled disk can't make anything durable
-  const up = [...servers]
-    .filter(([name, server]) => server.up && !server.paused && !stalled.has(name))
-    .map(([name]) => name);
-  const isConnected = (/** @type {string} */ a, /** @type {string} */ b) =>
-    !cuts.has(`${a} ${b}`) && !cuts.has(`${b} ${a}`);
-  const voters = up.filter((name) => halves.flat().includes(name));
-  const margins = voters.map((server) =>
-    Math.min(
-      ...halves.map(
-        (half) => half.filter((name) => voters.includes(name) && isConnected(server, name)).length - majority(half),
-      ),
-    ),
-  );
-  return Math.max(-1, ...margins);
-}
+export const majority = (voters) => (voters.length >> 1) + 1;

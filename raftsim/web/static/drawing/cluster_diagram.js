@@ -162,7 +162,7 @@ export class ClusterDiagram {
       this.#drawServer(name, PROGRAM, moment.chosen === name, around);
     }
     this.#drawLinkFaults(moment, points);
-    setText(this.places.quorum, config ? quorumText(config, state, run.names) : "");
+    setText(this.places.quorum, config ? quorumText(config, run.names) : "");
   }
 
   /** @param {Moment} moment @param {Map<string, Place>} points */

@@ -90,10 +90,25 @@ export const fetchActions = async () => (host.acts && live ? host.ask("actions")
 export const fetchIsSimulated = async () => host === siteFolder || !!(await host.ask("cluster")).simulated;
 
 /**
- * Fetch the faults in effect. The result is empty unless the cluster is live.
- * @returns {Promise<{faults?: {description: string}[], error?: string}>}
+ * The JSON of `ops/why/verdict.py`. `next` is null if the cluster is healthy.
+ * @typedef {{kind: string, label: string, text: string, command: string, actions: {kind: string, server: string}[]}}
+ *   NextStep
+ * @typedef {{health: "healthy" | "degraded" | "outage" | "unknown", headline: string, writable: boolean | null,
+ *   tolerance: number | null, faults: string[], next: NextStep | null}} Verdict
  */
-export const fetchFaults = async () => (host === pageServer && live ? host.ask("faults") : {});
+/** Fetch the running cluster's verdict, which doesn't require the token. @type {() => Promise<{verdict?: Verdict}>} */
+export const fetchVerdict = () => host.ask("verdict");
+
+/**
+ * A question to ask before data may be lost. Send its `key` back to confirm it.
+ * @typedef {{key: string, warning: string, consequences: string[], prompt: string,
+ *   logs?: {title: string, columns: string[], rows: string[][], errors: string[]}}} Question
+ */
+/**
+ * Run the verdict's next step, unless it no longer has this label.
+ * @type {(label: string, confirmed: string[]) => Promise<Answer & {question?: Question}>}
+ */
+export const followNextStep = (label, confirmed) => host.ask("next", { label, confirmed });
 
 /** Run one step on the cluster. @type {(step: Step) => Promise<Answer>} */
 export const doStep = (step) => host.ask("do", step);

@@ -33,3 +33,12 @@ export function detachFromUrl() {
   const reopens = /^\?(trace|live)\b/.test(location.search);
   history.replaceState(null, "", `${location.pathname}${reopens ? location.search : ""}${token && `#${detached}`}`);
 }
+
+/** Pasting a restarted command's URL changes only the fragment, and browsers don't reload the page for that. */
+export function reloadOnNewToken() {
+  const token = urlValue("token");
+  addEventListener("hashchange", () => {
+    const pasted = new URLSearchParams(location.hash.slice(1)).get("token");
+    if (pasted && pasted !== token) location.reload();
+  });
+}

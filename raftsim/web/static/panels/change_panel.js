@@ -16,9 +16,11 @@ export class ChangePanel {
   /** The milestone at which the user closed the panel. Any other milestone opens it again. */
   #closedAt = 0;
   #milestone = 0;
+  #hasDrawn = false;
 
   /** @param {import("../run/player.js").Player} player @param {AbortSignal} signal aborted when the view closes */
   constructor(player, signal) {
+    this.player = player;
     const onClick = (/** @type {Element} */ button, /** @type {() => void} */ act) =>
       button.addEventListener("click", act, { signal });
     onClick(byId("change-close"), () => {
@@ -36,8 +38,12 @@ export class ChangePanel {
     this.#milestone = run.markers.adjacent("membership change", seq + 1, -1);
     this.#change = run.changes.changeAt(this.#milestone);
     const change = this.#milestone === this.#closedAt ? undefined : this.#change;
+    const opens = byId("membership").hidden && this.#hasDrawn && (run.live || !this.player.playing);
+    this.#hasDrawn = true;
     setAttributes(byId("membership"), { hidden: !change });
     if (!change) return;
+    // In a narrow window, the panel is below the first screen.
+    if (opens) requestAnimationFrame(() => byId("membership").scrollIntoView({ block: "nearest" }));
     const progress = changeProgress(change, moment);
     const drawn = JSON.stringify([progress, run.first]);
     if (drawn === this.#drawn) return;

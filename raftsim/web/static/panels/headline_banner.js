@@ -1,12 +1,12 @@
 /** Shows the cluster's status in the header, with an icon so that it doesn't rely on color alone. */
 
-import { headline } from "../cluster/headline.js";
 import { byId, h, setAttributes, setText } from "../page/dom.js";
 import { duration } from "../page/number_format.js";
+import { shownStatus } from "./shown_status.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 
-const ICONS = { good: "✓", weak: "!", bad: "✕" };
+const ICONS = { good: "✓", weak: "!", bad: "✕", unknown: "?" };
 
 /**
  * Return the headline for a run that has failed by this event, or "".
@@ -24,7 +24,8 @@ export class HeadlineBanner {
   #ago = h("span", { class: "ago" });
 
   /** @param {Moment} moment */
-  draw({ run, state, seq, time, live, returns }) {
+  draw(moment) {
+    const { run, seq, time, live, returns } = moment;
     const problem = problemAt(run.markers, seq);
     const isPast = run.lost ? seq < run.count : run.live && !live && !returns;
     setText(this.#ago, isPast ? `${duration(run.end - time)} in the past` : returns ? "replay" : "");
@@ -36,7 +37,7 @@ export class HeadlineBanner {
             text: "Disconnected from the cluster; its history is still available",
             health: "bad",
           })
-        : headline(state, run.names);
+        : shownStatus(moment);
     if (text === this.text) return;
     this.text = text;
     const icon = h("span", { class: "sign", "aria-hidden": "true" }, ICONS[health]);
