@@ -56,9 +56,12 @@ def reason_for_waiting(status: ServerStatus) -> tuple[str, Step]:
 
 def removed_ids(case: Case) -> set[str]:
     """Return the servers that were removed on request, according to the leader or else the newest log."""
-    newest = max(statuses(case), key=lambda one: (one["last_log_term"], one["last_log_index"]), default=None)
-    status = leader_status(case) or newest
-    return {id for id, cause in status["why"].get("removed", {}).items() if cause == REQUESTED} if status else set()
+    leader = leader_status(case)
+    reporting = [leader] if leader else statuses(case)
+    logs = [((one["last_log_term"], one["last_log_index"]), one["why"].get("removed", {})) for one in reporting]
+    logs += [(process.log.end, process.log.removals) for process in case.processes if process.log and not leader]
+    _, removals = max(logs, key=lambda log: log[0], default=(None, {}))
+    return {id for id, cause in removals.items() if cause == REQUESTED}
 
 
 def mistyped_peers(case: Case) -> list[Server]:

@@ -80,6 +80,7 @@ def test_stopped_cluster_starts_without_its_removed_server() -> None:
         world.stop(name)
     verdict = verdict_on(world)
     assert (verdict.headline, verdict.next.servers) == ("Stopped: no server is running", ["n1", "n3", "n4"])
+    assert "n2" not in " ".join(verdict.problems)
 
 
 def test_imports_are_available_in_a_browser() -> None:

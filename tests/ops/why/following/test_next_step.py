@@ -1,6 +1,6 @@
 """In generated broken clusters, every display has the same verdict, which is true, and whose next step repairs them.
 
-For other seeds, set RAFTSIM_TEST_SEEDS to a range such as 100-129.
+For other seeds, set VERDICT_SEEDS to a range such as 100-129.
 """
 
 import json
@@ -16,9 +16,8 @@ import pytest
 from raftsim.agent.process import DEAD, RUNNING
 from raftsim.faults.catalog import STEP_FAULTS
 from raftsim.ops.why.monitor import Monitor
-from tests import forked
 from tests.cli.pseudo_terminal import PseudoTerminal
-from tests.cli.terminal import run_on_terminal
+from tests.cli.terminal import COMMAND, run_on_terminal
 from tests.ops.why.following.broken_clusters import COMMANDS, BrokenCluster, broken_cluster
 from tests.polling import wait_until
 
@@ -30,7 +29,7 @@ ATTEMPTS = 5
 
 
 def seeds():
-    if chosen := os.environ.get("RAFTSIM_TEST_SEEDS"):
+    if chosen := os.environ.get("VERDICT_SEEDS"):
         first, _, last = chosen.partition("-")
         return range(int(first), int(last or first) + 1)
     return [pytest.param(seed, marks=[] if seed in CI_SEEDS else [pytest.mark.soak]) for seed in range(20)]
@@ -54,9 +53,7 @@ def status_page(site: BrokenCluster) -> dict | None:
 
 @contextmanager
 def dashboard(site: BrokenCluster) -> Iterator[PseudoTerminal]:
-    with PseudoTerminal(
-        [*forked.command(), "ui", "-attach", "-port=0"], columns=200, rows=40, **site.variables
-    ) as terminal:
+    with PseudoTerminal([*COMMAND, "ui", "-attach", "-port=0"], columns=200, rows=40, **site.variables) as terminal:
         yield terminal
 
 
