@@ -10,7 +10,7 @@ from raftsim.ops.why.case import Case
 from raftsim.ops.why.cluster_rules import cluster_findings, membership_advice
 from raftsim.ops.why.cluster_state import prove
 from raftsim.ops.why.commit_rules import commit_findings
-from raftsim.ops.why.findings import Cause, Confidence, Finding, Step, gravest_first
+from raftsim.ops.why.findings import Action, Cause, Confidence, Finding, Step, gravest_first
 from raftsim.ops.why.gossip_pool import is_in_pool
 from raftsim.ops.why.grouping import Group, group_by_cluster
 from raftsim.ops.why.local_rules import injected_faults, local_findings, unreliable_servers
@@ -75,6 +75,10 @@ class Diagnosis:
         return max(0, min(cluster.tolerance, len(reliable) - cluster.quorum))
 
     @property
+    def needs_recovery(self) -> bool:
+        return _needs_recovery(self.case, self.repair)
+
+    @property
     def has_members(self) -> bool:
         """Whether the members were read. Without permission, a list is only enough if it proves that quorum is lost."""
         cluster = self.case.cluster
@@ -119,7 +123,7 @@ def diagnose(survey: Survey) -> Diagnosis:
         case=case,
         other_cases=other_cases,
         observations=observations,
-        writable=_writable(case, other_cases),
+        writable=False if _needs_recovery(case, repair) else _writable(case, other_cases),
         findings=repair.divide_among(findings) if repair else gravest_first(findings),
         repair=repair,
         advice=tuple(advice),
@@ -157,6 +161,11 @@ def _still_applies(finding: Finding, other: Case, main: Case) -> bool:
     addresses = {server.member.address for server in running}
     affected = [server for server in other.cluster.servers if server.key in finding.servers]
     return finding.cause is not Cause.PERMISSION and not any(server.member.address in addresses for server in affected)
+
+
+def _needs_recovery(case: Case, repair: Repair | None) -> bool:
+    """Return whether the disks show that no election can succeed, so that there's no point in waiting for one."""
+    return repair is not None and not case.cluster.claim and any(step.action is Action.RECOVER for step in repair.steps)
 
 
 def _writable(case: Case, other_cases: Sequence[Case]) -> bool | None:

@@ -61,6 +61,8 @@ def headline(diagnosis: Diagnosis) -> str:
     if case.is_halted:
         is_paused = any(process.running for process in case.processes)
         return "No leader: every server is paused or down" if is_paused else "Stopped: no server is running"
+    if diagnosis.needs_recovery and not cluster.lost_quorum:
+        return "No leader: quorum lost (too few voters have their data)"
     if case.processes and cluster.voters and not cluster.claim and cluster.has_quorum is None:
         return f"No leader: waiting for an election, {_count(case)}"
     if health is Health.UNKNOWN:

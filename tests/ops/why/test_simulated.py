@@ -70,6 +70,7 @@ def test_wiped_majority_needs_a_confirmed_recovery() -> None:
     assert (verdict.health, verdict.tolerance) == (Health.OUTAGE, None)
     assert (verdict.next.kind, verdict.next.servers) == (Kind.RECOVER, ["n1"])
     assert verdict.next.confirmation
+    assert verdict.headline.startswith("No leader: quorum lost")
 
 
 def test_stopped_cluster_starts_without_its_removed_server() -> None:

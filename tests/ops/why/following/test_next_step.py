@@ -19,13 +19,14 @@ from raftsim.ops.why.monitor import Monitor
 from tests.cli.pseudo_terminal import PseudoTerminal
 from tests.cli.terminal import COMMAND, run_on_terminal
 from tests.ops.why.following.broken_clusters import COMMANDS, BrokenCluster, broken_cluster
-from tests.polling import wait_until
+from tests.polling import TimedOut, wait_until
 
 pytestmark = [pytest.mark.integration, pytest.mark.live]
 
-CI_SEEDS = (1, 2)
+CI_SEEDS = (0, 1)  # a stopped cluster that needs a recovery, and a failing disk beside a paused server
 MAX_STEPS = 8
 ATTEMPTS = 5
+SETTLE_S = 20
 
 
 def seeds():
@@ -45,6 +46,10 @@ def headline_of(document: dict) -> str:
     return document["Verdict"].partition(". ")[0].removesuffix(".")
 
 
+def command_of(document: dict) -> str:
+    return (document["Next"] or {}).get("Command", "")
+
+
 def status_page(site: BrokenCluster) -> dict | None:
     cluster = site.cluster
     node = next(node for node in cluster.nodes.values() if node.state() == RUNNING)
@@ -57,25 +62,34 @@ def dashboard(site: BrokenCluster) -> Iterator[PseudoTerminal]:
         yield terminal
 
 
-def disagreements(site: BrokenCluster, document: dict, terminal: PseudoTerminal, monitor: Monitor) -> list[str]:
-    """Compare the displays with `why`. The web UI's backend sends the monitor's verdict."""
-    headline, command = headline_of(document), (document["Next"] or {}).get("Command", "")
-    _, status = run_on_terminal("cluster", "status", **site.variables)
-    verdicts = {"web UI": wait_until(monitor.latest).plain()}
+def screens_that_disagree(site: BrokenCluster, document: dict, terminal: PseudoTerminal, monitor: Monitor) -> list[str]:
+    """Compare the screens with `why`. The web UI's backend sends the monitor's verdict."""
+    latest = monitor.latest()
+    verdicts = {"web UI": latest and latest.plain()}
     if any(node.state() == RUNNING for node in site.cluster.nodes.values()):
-        verdicts["status page"] = wait_until(lambda: status_page(site), interval_s=0.2)
+        verdicts["status page"] = status_page(site)
+    expected = headline_of(document), document["Tolerance"], command_of(document)
     problems = [
         f"{name}: {verdict}"
         for name, verdict in verdicts.items()
-        if (verdict["headline"], verdict["tolerance"], (verdict["next"] or {}).get("command", ""))
-        != (headline, document["Tolerance"], command)
+        if not verdict
+        or (verdict["headline"], verdict["tolerance"], (verdict["next"] or {}).get("command", "")) != expected
     ]
-    if headline not in status or command not in status:
-        problems.append(f"cluster status: {status}")
-    terminal.wait_for("Healthy|Degraded|Outage|No leader|Stopped|Unknown")
-    if headline not in terminal.text:
-        problems.append(f"dashboard: {terminal.lines[0]}")
-    return problems
+    return problems if headline_of(document) in terminal.text else [*problems, f"dashboard: {terminal.lines[0]}"]
+
+
+def disagreements(site: BrokenCluster, document: dict, terminal: PseudoTerminal, monitor: Monitor) -> list[str]:
+    """Keep reading the screens, as an open page does, because a verdict takes a few rounds to settle."""
+    _, status = run_on_terminal("cluster", "status", **site.variables)
+    if headline_of(document) not in status or command_of(document) not in status:
+        return [f"cluster status: {status}"]
+    try:
+        wait_until(
+            lambda: not screens_that_disagree(site, document, terminal, monitor), within_s=SETTLE_S, interval_s=0.3
+        )
+    except TimedOut:
+        return screens_that_disagree(site, document, terminal, monitor)
+    return []
 
 
 def check_displays(site: BrokenCluster) -> dict:
@@ -104,6 +118,7 @@ def run_command(site: BrokenCluster, line: str) -> None:
             return
 
 
+@pytest.mark.timeout(600)
 @pytest.mark.parametrize("seed", seeds())
 def test_next_step_leads_back_to_health(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
@@ -112,7 +127,7 @@ def test_next_step_leads_back_to_health(seed: int, tmp_path: Path, monkeypatch: 
         document = check_displays(site)
         check_with_write(site, document)
         for _ in range(MAX_STEPS):
-            if command := (document["Next"] or {}).get("Command"):
+            if command := command_of(document):
                 run_command(site, command)
                 assert all(site.cluster.nodes[name].state() == DEAD for name in site.removed)
             document = why(site)
