@@ -64,7 +64,7 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None, sign
             closing(
                 signals.during(partial(RewindableCluster, scenario, seed, ports, print_line, print_verdict))
             ) as history,
-            serve_simulated_page(history) as ui_url,
+            serve_simulated_page(history, ports) as ui_url,
         ):
             ports.link_live_view(ui_url.partition("#")[0])  # without the token
             _show_banner(history.present.target, ports, scenario, seed, ui_url)

@@ -12,6 +12,7 @@ from raftsim.cli.page.simulated_verdict import watch_verdict
 from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.ops.why.monitor import Monitor
+from raftsim.scenario.interactive.http_ports import HttpPorts
 from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.web.page_server import Feed, PageServer
@@ -34,8 +35,11 @@ def serve_live_page(
     )
 
 
-def serve_simulated_page(cluster: RewindableCluster) -> AbstractContextManager[str]:
-    """Serve the web UI for a simulated cluster, and yield its URL."""
+def serve_simulated_page(cluster: RewindableCluster, ports: HttpPorts | None = None) -> AbstractContextManager[str]:
+    """Serve the web UI for a simulated cluster, and yield its URL. The status pages on `ports` get the same verdict."""
+    verdict = watch_verdict(cluster)
+    if ports is not None:
+        ports.verdict = verdict
     return _serve(
         0,
         feed=cluster.follow,
@@ -43,7 +47,7 @@ def serve_simulated_page(cluster: RewindableCluster) -> AbstractContextManager[s
         clock=cluster.pace,
         past=cluster,
         search=BackgroundCommands(),
-        verdict=watch_verdict(cluster),
+        verdict=verdict,
     )
 
 

@@ -110,7 +110,7 @@ async def test_bad_file_clears_the_previous_header(address, visit, tmp_path):
 
 
 @chromium_only("Firefox can't emulate a touch screen")
-async def test_phone_shows_the_figures_and_a_membership_change(address, history, browser):
+async def test_phone_shows_the_figures_and_a_membership_change(address, browser):
     async with await browser.new_context(viewport={"width": 390, "height": 844}, has_touch=True) as phone:
         page = await phone.new_page()
         await page.goto(address)
@@ -119,5 +119,6 @@ async def test_phone_shows_the_figures_and_a_membership_change(address, history,
         assert await page.evaluate(SMALL_TARGETS) == []
         await assert_fits(page)
         await assert_accessible(page)
-        await asyncio.wrap_future(history.do({"remove": "follower"}))
+        await page.locator("#ring .follower").first.tap()
+        await page.get_by_role("button", name="Remove peer").tap()
         await expect(page.locator("#membership-title")).to_be_in_viewport()

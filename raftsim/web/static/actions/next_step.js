@@ -1,6 +1,7 @@
 /** Turns the backend's verdict into buttons. The first one is highlighted. */
 
 import { followNextStep } from "../page/server_requests.js";
+import { liveVerdict } from "../run/live_verdict.js";
 import { KILL_LEADER } from "./cluster_actions.js";
 import { confirm } from "./confirmation.js";
 
@@ -10,6 +11,7 @@ import { confirm } from "./confirmation.js";
 
 /** The key of a pseudo-step that stands for the verdict's next step. Its value is that step's label. */
 export const NEXT = "next";
+const VERDICT_LAG_MS = 5000;
 
 /** @param {Verdict | null} verdict @returns {Suggestion} */
 export function suggestion(verdict) {
@@ -36,7 +38,13 @@ export function suggestion(verdict) {
  */
 export async function runNextStep(label, confirmed = []) {
   const answer = await followNextStep(label, confirmed);
-  if (!answer.question) return answer;
+  if (!answer.question) {
+    // The verdict lags behind the cluster, and would offer the step that has just run.
+    const deadline = performance.now() + VERDICT_LAG_MS;
+    while (liveVerdict()?.next?.label === label && performance.now() < deadline)
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    return answer;
+  }
   if (!(await confirm(answer.question))) return { told: "canceled before discarding any data" };
   return runNextStep(label, [...confirmed, answer.question.key]);
 }

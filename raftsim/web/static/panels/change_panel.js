@@ -16,11 +16,13 @@ export class ChangePanel {
   /** The milestone at which the user closed the panel. Any other milestone opens it again. */
   #closedAt = 0;
   #milestone = 0;
-  #hasDrawn = false;
+  /** Whether the user has done anything yet. Until then, the panel shows history, which mustn't scroll the page. */
+  #hasActed = false;
 
   /** @param {import("../run/player.js").Player} player @param {AbortSignal} signal aborted when the view closes */
   constructor(player, signal) {
     this.player = player;
+    for (const event of ["pointerdown", "keydown"]) addEventListener(event, () => (this.#hasActed = true), { signal });
     const onClick = (/** @type {Element} */ button, /** @type {() => void} */ act) =>
       button.addEventListener("click", act, { signal });
     onClick(byId("change-close"), () => {
@@ -38,8 +40,7 @@ export class ChangePanel {
     this.#milestone = run.markers.adjacent("membership change", seq + 1, -1);
     this.#change = run.changes.changeAt(this.#milestone);
     const change = this.#milestone === this.#closedAt ? undefined : this.#change;
-    const opens = byId("membership").hidden && this.#hasDrawn && (run.live || !this.player.playing);
-    this.#hasDrawn = true;
+    const opens = byId("membership").hidden && this.#hasActed && (run.live || !this.player.playing);
     setAttributes(byId("membership"), { hidden: !change });
     if (!change) return;
     // In a narrow window, the panel is below the first screen.
