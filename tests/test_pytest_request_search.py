@@ -79,3 +79,46 @@ def test_invalid_faults_on_the_command_line(pytester):
     result = run(pytester, "--virtual-faults=1:nothing")
     assert result.ret == pytest.ExitCode.USAGE_ERROR
     result.stdout.fnmatch_lines(["*--virtual-faults: unknown fault 'nothing'*"])
+
+
+FIXTURES = """
+import itertools
+import pytest
+import requests
+
+@pytest.fixture
+def variable(virtual_cluster):
+    url = virtual_cluster.address + "/v1/var/a"
+    requests.put(url, json={"Items": {"a": "b"}}, timeout=1).raise_for_status()
+    yield url
+    requests.delete(url, timeout=1).raise_for_status()
+
+def get(url):
+    try:
+        requests.get(url, timeout=1)
+    except requests.RequestException:
+        pass
+
+@pytest.mark.virtual(max_runs=2)
+async def test_fixture(virtual_cluster, variable):
+    get(variable)
+
+RUNS = itertools.count()
+
+async def test_varies(virtual_cluster):
+    get(f"{virtual_cluster.address}/v1/var/{next(RUNS)}")
+"""
+
+
+@pytest.mark.integration
+def test_search_from_the_command_line_spares_fixtures_and_is_in_the_repeat_command(pytester):
+    pytester.makepyfile(test_script=FIXTURES)
+    result = run(pytester, "--virtual-faults=1")
+    result.assert_outcomes(passed=1, failed=1)
+    result.stdout.fnmatch_lines(
+        [
+            "*run: pytest test_script.py::test_varies --virtual-seed=0 --virtual-faults=1",
+            "test_script.py::test_fixture: 1 request, 2 runs with one fault.*",
+            "*Left out: 2 requests from a fixture's setup or teardown, or after settle().",
+        ]
+    )

@@ -140,9 +140,13 @@ def _run_once(item: pytest.Function, test: Callable[..., Any], attempt: Attempt)
     @wraps(test)
     async def main(cluster: VirtualCluster) -> ActionRecord:
         async with AsyncExitStack() as teardown:
+            cluster._search_run.has_begun = False  # The requests that set up a fixture aren't the program's.
             arguments = await resolve(item.funcargs, {id(CLUSTER): cluster}, teardown)
+            cluster._search_run.has_begun = True
             await test(**{name: arguments[name] for name in names if name in arguments})
-            return deepcopy(attempt.action_record)
+            action_record = deepcopy(attempt.action_record)
+            await cluster._end_search_faults()
+            return action_record
 
     with patched(), item.stash[PATCHES].run():
         return attempt.run(main)
@@ -159,7 +163,8 @@ def _clear_captured_output(fixtures: dict[str, Any]) -> None:
 
 def _explain(error: BaseException, item: pytest.Function, seed: int, plan: Plan, *, is_first_seed: bool) -> None:
     """Add the seed and any hints to an error. Raise a shorter one if its traceback only shows simulator internals."""
-    faults = f" --virtual-faults={format_plan(plan)}" if plan else ""
+    chosen = format_plan(plan) or item.config.getoption("--virtual-faults")
+    faults = f" --virtual-faults={shlex.quote(chosen)}" if chosen else ""
     error.add_note(f"Failed with seed {seed}. To reproduce, run: {_command(item)} --virtual-seed={seed}{faults}")
     if plan:
         error.add_note("If that command passes, check whether an earlier run left state behind.")

@@ -62,7 +62,8 @@ class Strike:
 class SeenRequest:
     """A client's request. `leader` and `other_voter` describe the cluster at the time when it arrived.
 
-    `other_voter` is a running voter that's neither the leader nor `server`. `status` is "" until there's a response.
+    `other_voter` is a running voter that's neither the leader nor `server`, and that hasn't had an outage if there's
+    such a voter. `status` is "" until there's a response.
     """
 
     number: int
@@ -108,6 +109,17 @@ class SeenRequest:
                 return self.next_leader == self.server
         return True
 
+    def victim_of(self, fault: RequestFault) -> str | None:
+        """Return the server that the fault would kill or cut off."""
+        match fault.name:
+            case "isolate" | "isolate-early" | "isolate-as-leader":
+                return self.server
+            case "kill-leader" | "kill-after-append":
+                return self.leader
+            case "kill-voter":
+                return self.other_voter
+        return None
+
     def add_strike(self, fault: RequestFault, outage_s: float = OUTAGE_S) -> Strike:
         """Choose a fault that this request `allows`. Only one of its faults can act on each `Part`."""
         self.strikes.append(strike := Strike(fault, outage_s))
@@ -132,7 +144,6 @@ class RequestFaults:
         world = self._world
         leader = world.leader()
         voters = self._running_voters(leader)
-        # A second outage of one server would add little during the first, and would act as one long outage after it.
         voters.sort(key=self._had_outage.__contains__)
         self._count += 1
         request = SeenRequest(
@@ -208,19 +219,17 @@ class RequestFaults:
         self._world.after(0, message.deliver)
 
     def _strike_servers(self, request: SeenRequest, strike: Strike, pass_on: Callable[[], None]) -> None:
-        leader = request.leader or ""
+        victim = request.victim_of(strike.fault) or ""
         match strike.fault.name:
             case "isolate" | "isolate-early":
-                self._begin_outage(request, strike, Isolate(request.server))
-            case "kill-leader":
-                self._begin_outage(request, strike, Crash(leader))
-            case "kill-voter":
-                self._begin_outage(request, strike, Crash(request.other_voter or ""))
+                self._begin_outage(request, strike, Isolate(victim))
+            case "kill-leader" | "kill-voter":
+                self._begin_outage(request, strike, Crash(victim))
             case "kill-after-append":
-                self._after_append(request, partial(self._begin_outage, request, strike, Crash(leader)))
+                self._after_append(request, partial(self._begin_outage, request, strike, Crash(victim)))
             case "move-leader" | "isolate-as-leader":
                 successor = self._world.ids[request.next_leader or ""]
-                self._world.submit(leader, TransferLeadership(id=successor))
+                self._world.submit(request.leader or "", TransferLeadership(id=successor))
                 self._world.after(_HANDOVER_S, partial(self._finish_handover, request, strike, pass_on))
                 return
         if strike.fault.delay_s:

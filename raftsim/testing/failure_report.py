@@ -1,8 +1,12 @@
 """Describes the cluster after a test fails: each server's state, recent faults and elections, and the trace's path."""
 
+import re
 import time
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
+from itertools import groupby
+from operator import attrgetter
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -24,6 +28,8 @@ _EARLIER_FAULTS_SHOWN: Final = 4  # Otherwise, a series of failed requests would
 EVENT_WAIT_S: Final = 3.0  # time to wait for the servers' last events to arrive
 EXIT_WAIT_S: Final = 2.0  # time to wait for an unresponsive server, whose process may be exiting
 _FAULTS: Final = {FAULT, PAUSE, RESUME}
+_REQUESTS: Final = {OUTCOME, DELIVER}
+_REQUEST_ID: Final = re.compile(r" \(request \d+\)$")
 # Faults are taken from the test's own history instead of from events, except for the moment at which one strikes a
 # request.
 _REPORTED: Final = {ERROR, HALT, OUTCOME, ROLE}
@@ -35,6 +41,7 @@ class _Event(NamedTuple):
     at_s: float
     text: str
     is_fault: bool
+    is_request: bool = False
 
     def __str__(self) -> str:
         return f"{self.at_s:8.3f}s  {self.text}"
@@ -110,14 +117,29 @@ def last_events(trace: str) -> str:
 
 def _describe(records: Iterable[Record], names: Names, kinds: Collection[str]) -> list[_Event]:
     return [
-        _Event(record.time, sentence(record, names), is_fault=record.kind in _FAULTS)
+        _Event(record.time, sentence(record, names), record.kind in _FAULTS, record.kind in _REQUESTS)
         for record in highlights(records)
         if (record.kind in kinds and (record.kind != ROLE or record.fields["role"] == LEADER))
         or (record.kind == FAULT and record.fields[:1] == [REQUEST_FAULT])
     ]
 
 
+def _without_repeats(events: list[_Event]) -> Iterator[_Event]:
+    """Merge the requests that failed in the same way between two other events, as those of a retry loop do."""
+    for is_request, stretch in groupby(events, attrgetter("is_request")):
+        if not is_request:
+            yield from stretch
+            continue
+        by_failure = defaultdict(list)
+        for event in stretch:
+            by_failure[_REQUEST_ID.sub("", event.text)].append(event)
+        for text, same in by_failure.items():
+            repeats = f"{text} ({len(same):,} times, until {same[-1].at_s:.3f}s)"
+            yield same[0]._replace(text=repeats) if same[1:] else same[0]
+
+
 def _recent_lines(events: list[_Event]) -> list[str]:
+    events = list(_without_repeats(events))
     earlier, recent = events[:-EVENTS_SHOWN], events[-EVENTS_SHOWN:]
     lines = ["Recent faults, elections, and failed requests:"]
     if earlier_faults := [event for event in earlier if event.is_fault]:

@@ -15,6 +15,7 @@ _OWN_PACKAGES: Final = ("raftsim.virtual", "raftsim.testing.virtual")
 TEST_RUNNERS: Final = ("hypothesis.", "_pytest.", "pluggy.", "pytest_timeout")  # prefixes of module names
 _TEST_CALLERS: Final = frozenset({"hypothesis.core", "hypothesis.stateful", "_pytest.python", "_pytest.unittest"})
 _HIDDEN_MODULES: Final = ("raftsim.", "asyncio.base_events", "asyncio.events")
+_LIBRARY_DIRECTORIES: Final = frozenset({"site-packages", "dist-packages"})
 
 
 def call_program[T](function: Callable[[], T]) -> T:
@@ -70,11 +71,16 @@ def coroutine_location(coroutine: Any) -> str:
 
 
 def _source_lines(frames: Iterable[FrameType]) -> str:
-    return ", ".join(
-        f"{_filename(frame)}:{frame.f_lineno}"
-        for frame in frames
-        if not frame.f_globals.get("__name__", "").startswith(_HIDDEN_MODULES)
-    )
+    """Return the program's own lines. A library's line is only shown if it's the innermost one."""
+    visible = [frame for frame in frames if not frame.f_globals.get("__name__", "").startswith(_HIDDEN_MODULES)]
+    shown = [frame for frame in visible if frame is visible[-1] or not _is_library(frame)]
+    return ", ".join(f"{_filename(frame)}:{frame.f_lineno}" for frame in shown)
+
+
+def _is_library(frame: FrameType) -> bool:
+    package = frame.f_globals.get("__name__", "").partition(".")[0]
+    directories = frame.f_code.co_filename.split(os.sep)
+    return package in sys.stdlib_module_names or not _LIBRARY_DIRECTORIES.isdisjoint(directories)
 
 
 def _filename(frame: FrameType) -> str:

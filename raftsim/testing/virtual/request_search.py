@@ -62,7 +62,7 @@ class RequestSearch:
         limit = self._max_runs or max(_FEWEST_RUNS, min(MAX_RUNS, _REQUEST_BUDGET // (len(first.requests) or 1)))
         parents, runs = [first], 0
         for depth in range(1, self._depth + 1):
-            chosen = self._next_runs(parents, limit - runs)
+            chosen = self._next_runs(parents, limit - runs) if depth > 1 else self._first_runs(first, limit)
             possible = sum(len(self._next_faults(parent)) for parent in parents)
             self.coverage.add_runs_over_limit(possible - len(chosen), limit)
             parents = []
@@ -104,6 +104,25 @@ class RequestSearch:
             raise NotDeterministic(difference)
         self.coverage.add_rerun(run)
         return not run.missed
+
+    def _first_runs(self, first: SearchRun, count: int) -> list[tuple[SearchRun, PlannedFault]]:
+        """Return `count` single faults, in the order of `_next_faults`.
+
+        If there are more, every kind and every fault gets one run, and then every combination, before any gets another.
+        """
+        kinds = {request.number: request.kind for request in first.requests}
+        faults = self._next_faults(first)
+        seen: set[object] = set()
+
+        def familiarity(planned: PlannedFault) -> tuple[bool, bool]:
+            kind, fault = kinds[planned.number], planned.fault
+            rank = kind in seen and fault in seen, (kind, fault) in seen
+            seen.update((kind, fault, (kind, fault)))
+            return rank
+
+        ranks = {planned: familiarity(planned) for planned in faults}
+        chosen = set(sorted(faults, key=ranks.__getitem__)[:count])
+        return [(first, planned) for planned in faults if planned in chosen]
 
     def _next_runs(self, parents: Sequence[SearchRun], count: int) -> list[tuple[SearchRun, PlannedFault]]:
         """Return the parents' next `count` faults. They take turns, so that the first one can't use up all the runs."""

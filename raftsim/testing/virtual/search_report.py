@@ -33,6 +33,8 @@ class Coverage:
     kinds: Counter[tuple[str, str]] = field(default_factory=Counter)  # of the requests in the runs without faults
     runs: Counter[int] = field(default_factory=Counter)  # by the number of faults
     repeated_requests: int = 0  # left out because they're neither the first two nor the last of their kind
+    spared_requests: int = 0  # from fixtures, or after `settle`
+    struck_kinds: set[tuple[str, str]] = field(default_factory=set)
     over_limit: int = 0
     limit: int = 0
     missed: int = 0  # runs whose last fault didn't strike
@@ -45,6 +47,7 @@ class Coverage:
         self.seeds += 1
         self.kinds.update(request.kind for request in run.requests)
         self.repeated_requests += repeated_requests
+        self.spared_requests += run.spared
         self.missed_by_hand.append(run.missed)
 
     def add_runs_over_limit(self, count: int, limit: int) -> None:
@@ -57,6 +60,7 @@ class Coverage:
             self.missed += 1
         else:
             self.runs[len(run.plan)] += 1
+            self.struck_kinds.update(request.kind for request in run.requests if request.strikes)
 
     def report(self, location: tuple[str, int]) -> None:
         """Print the summary of a test that passed, and warn if no fault struck."""
@@ -77,15 +81,16 @@ class Coverage:
             return f"faults={self.depth} tested nothing, because no run with a fault was completed"
         return (
             f"faults={self.depth} tested nothing, because the program sent no request before settle() or the end of "
-            "the test. The cluster's own methods, such as write(), don't count"
+            "the test. The cluster's own methods, such as write(), and a fixture's setup don't count"
         )
 
     def _summary(self) -> Iterator[str]:
         runs = f"{counted(self.runs[1], 'run')} with one fault"
         if self.depth > 1:
             runs += f" and {self.runs[2]:,} with two"
+        outages = f"Outages lasted up to {OUTAGE_S:g} s{', and no server had two' if self.depth > 1 else ''}."
         seeds = f" over {self.seeds:,} seeds" if self.seeds > 1 else ""
-        yield f"{counted(self.kinds.total(), 'request')}{seeds}, {runs}. Outages lasted up to {OUTAGE_S:g} s."
+        yield f"{counted(self.kinds.total(), 'request')}{seeds}, {runs}. {outages}"
         kinds = list(self.kinds.items())
         for kind, count in kinds[:_KINDS_SHOWN]:
             yield f"{count:5,}  {_shown(*kind)}"
@@ -93,6 +98,8 @@ class Coverage:
             yield f"{sum(count for _, count in others):5,}  of {counted(len(others), 'other kind')}"
         left_out = (
             (self.repeated_requests, "request", "between the second and the last of a kind. Set every_request=True."),
+            (self.spared_requests, "request", "from a fixture's setup or teardown, or after settle()."),
+            (len(self.kinds.keys() - self.struck_kinds), "kind", "of request that no fault struck."),
             (self.over_limit, "or more run", f"beyond the limit of {self.limit:,}. Raise max_runs."),
             (self.missed, "run", "whose fault had no chance to strike."),
             (self.prevented, "run", "in which an outage made one of the test's calls to the cluster impossible."),

@@ -44,21 +44,28 @@ def parse_plan(text: str) -> Plan:
 
 
 class SearchRun:
-    """Pass each of the program's requests to `choose`. Those that follow `settle` belong to the test's own checks."""
+    """Pass each of the program's requests to `choose`. Those that follow `settle` belong to the test's own checks.
+
+    A server has at most one outage in a run. To a program that only looks now and then, two would seem like a long one.
+    """
 
     def __init__(self, plan: Plan = ()) -> None:
         self.plan = plan
         self.requests: list[SeenRequest] = []
         self.strikes: dict[PlannedFault, Strike] = {}
+        self.spared = 0  # requests that came before the search began or after it was settled
+        self.has_begun = True
         self.is_settled = False
         self.calls_settle = False  # whether the test itself settled the run
         self.end_s = 0.0
         self.is_cut_short = True  # by a real-time event such as a timeout, or because it never started
+        self._victims: set[str] = set()
         self._running_steps = 0
         self._during_steps: set[int] = set()
 
     def choose(self, request: SeenRequest) -> None:
-        if self.is_settled:
+        if self.is_settled or not self.has_begun:
+            self.spared += 1
             return
         self.requests.append(request)
         if self._running_steps:
@@ -66,9 +73,15 @@ class SearchRun:
         for planned in self.plan:
             if planned.number == request.number and self.allows(request, planned.fault):
                 self.strikes[planned] = request.add_strike(planned.fault)
+                if victim := request.victim_of(planned.fault):
+                    self._victims.add(victim)
 
     def allows(self, request: SeenRequest, fault: RequestFault) -> bool:
-        return request.allows(fault) and not (fault.part is Part.SERVERS and request.number in self._during_steps)
+        return (
+            request.allows(fault)
+            and request.victim_of(fault) not in self._victims
+            and not (fault.part is Part.SERVERS and request.number in self._during_steps)
+        )
 
     @property
     def missed(self) -> Plan:

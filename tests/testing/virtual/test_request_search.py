@@ -5,6 +5,7 @@ import itertools
 import re
 import signal
 import socket
+import uuid
 from contextlib import suppress
 from functools import partial
 
@@ -14,8 +15,11 @@ import requests
 from raftsim.client import Client
 from raftsim.faults.request_menu import MENU
 from raftsim.scenario import Cluster
-from raftsim.testing import ClusterError, VacuousTestWarning, simulate
+from raftsim.sim.request_faults import SeenRequest
+from raftsim.testing import ClusterError, SimulationStalled, VacuousTestWarning, simulate
+from raftsim.testing.failure_report import last_events
 from raftsim.testing.virtual import search_output
+from raftsim.testing.virtual.request_search import RequestSearch
 from raftsim.testing.virtual.server_ports import HTTP_PORT
 from tests.testing.virtual.searches import summary_of
 
@@ -168,6 +172,113 @@ def test_second_outage_prefers_another_server():
 
     report = report_of(main, nodes=5, faults="1:kill-voter,2:kill-voter")
     assert len(set(re.findall(r"(n\d) was down", report))) == 2
+
+
+@pytest.mark.parametrize(
+    "faults",
+    [
+        "1:isolate,2:isolate",
+        "1:isolate,2:isolate-early",
+        "1:isolate,2:isolate-as-leader",
+        "1:kill-voter,2:kill-voter",  # With three servers, there's only one other voter.
+    ],
+)
+def test_server_has_one_outage_in_a_run(faults):
+    async def main(cluster):
+        url = cluster.http_address(follower(cluster))
+        for _ in range(2):
+            send("GET", f"{url}/v1/status/leader")
+            await asyncio.sleep(15)
+
+    assert len(re.findall(r"n\d was (down|cut off) for", report_of(main, faults=faults))) == 1
+
+
+@pytest.mark.parametrize("fault", ["kill-leader", "kill-after-append"])
+def test_leader_that_had_an_outage_is_not_killed(fault):
+    async def main(cluster):
+        leader = cluster.leader
+        url = f"{cluster.http_address(leader)}/v1/var/a"
+        send("PUT", url)
+        await asyncio.sleep(15)
+        await cluster.transfer(leader)
+        send("PUT", url)
+
+    assert len(re.findall(r"n\d was (down|cut off) for", report_of(main, faults=f"1:isolate,2:{fault}"))) == 1
+
+
+def faults_tried(paths, limit):
+    """Return the path and the fault of each run in a search of these GET requests. No cluster is needed for that."""
+    tried = []
+    cluster = {"is_server_up": True, "is_at_voter": True, "leader": "n2", "other_voter": "n3"}
+
+    def run_test(run):
+        for number, path in enumerate(paths, 1):
+            request = SeenRequest(number, 0, "n1", "GET", path, is_write=False, status="200", **cluster)
+            run.choose(request)
+            for strike in request.strikes:
+                strike.has_struck = True
+                tried.append((path, strike.fault.name))
+
+    RequestSearch(1, limit).run(run_test)
+    return tried
+
+
+def test_limited_search_reaches_every_kind_and_every_fault():
+    paths = [f"/{number}" for number in range(60)]
+    tried = faults_tried(paths, 70)
+    assert {path for path, _ in tried} == set(paths)
+    assert {fault for _, fault in tried} == {name for name, fault in MENU.items() if not fault.writes_only}
+
+
+def test_limited_search_tries_every_fault_on_every_kind_before_it_repeats_one():
+    paths = [f"/{number}" for number in range(5)] * 100
+    tried = faults_tried(paths, None)
+    assert len(tried) == 100
+    assert set(tried) == set(faults_tried(paths, 1000))
+
+
+def test_summary_counts_the_requests_that_no_fault_struck():
+    async def main(cluster):
+        send("GET", f"{cluster.address}/v1/status/peers")
+        await poll(cluster)
+        send("GET", f"{cluster.address}/v1/agent/members")
+
+    summary = summary_of(main, faults=1, max_runs=1)
+    assert "Left out: 1 request from a fixture's setup or teardown, or after settle()." in summary
+    assert "Left out: 1 kind of request that no fault struck." in summary
+
+
+def test_stalled_program_is_shown_by_its_own_lines():
+    async def main(cluster):
+        send("GET", f"{cluster.address}/v1/status/leader")
+
+    with pytest.raises(
+        SimulationStalled, match=r"waiting at (test_request_search.py:\d+, ){2}socket.py:\d+, in a call"
+    ):
+        simulate(main, faults="1:no-response", limit_s=5)
+
+
+def test_recent_events_merge_the_failures_of_a_retry_loop(tmp_path):
+    async def main(cluster):
+        for _ in range(20):
+            send("DELETE", f"{cluster.address}/v1/operator/raft/peer?id=absent")
+
+    simulate(main, trace=tmp_path / "trace")
+    [failures] = [line for line in last_events(str(tmp_path / "trace")).splitlines() if "not found" in line]
+    assert "(20 times, until " in failures
+
+
+def test_request_header_is_in_neither_the_report_nor_the_trace(tmp_path):
+    secret = str(uuid.uuid4())
+
+    async def main(cluster):
+        with requests.Session() as session:
+            session.headers["X-Nomad-Token"] = secret
+            assert send("GET", f"{cluster.address}/v1/acl/token/self", session) == 403
+
+    report = report_of(main, faults="1:slow-response", cluster={"acl": True}, trace=tmp_path / "trace")
+    assert "/v1/acl/token/self" in report
+    assert secret not in report + (tmp_path / "trace").read_text()
 
 
 def test_summary_says_what_was_left_out():
