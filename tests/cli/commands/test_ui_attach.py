@@ -49,7 +49,7 @@ def test_two_dashboards_break_and_repair_a_secured_cluster(home: Path) -> None:
                 rf"Degraded: leader ({'|'.join(others)}), 2/3 servers reachable(.*\n)+.*● {old} is isolated"
             )
         cluster("node kill", old)
-        second.wait_for(rf"Press \[d\] to remove {old}")
+        second.wait_for(rf"● {old} is down(.*\n)+.*Press \[h\] to heal the links")
         press(second, "d", f"✓ ok  Removed {old}")
         first.wait_for(f"{old} +REMOVED")
         click(first, {"link": {"from": others[0], "to": others[1], "delay": "1ms"}})
