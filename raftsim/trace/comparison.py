@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from itertools import zip_longest
+from itertools import chain, zip_longest
 
 from raftsim.trace.event_json import plain
-from raftsim.trace.events import Event
+from raftsim.trace.events import FAULT, NEW_HISTORY, Event
 from raftsim.trace.record import Record
 
 
@@ -36,8 +36,11 @@ class Comparison:
     def __call__(self, event: Event) -> None:
         if self.difference is not None:
             return
-        self._seq += 1
         record = next(self._recorded, None)
+        if event.kind == FAULT and event.subject == NEW_HISTORY and record is not None and record.kind != FAULT:
+            self._recorded = chain([record], self._recorded)  # Traces from before 0.7.0 lack this note.
+            return
+        self._seq += 1
         # Causes are derived from the events, so there's no need to recompute them.
         cause = None if record is None else record.cause
         actual = Record(event.time, self._seq, event.node, event.kind, cause, plain(event.subject))

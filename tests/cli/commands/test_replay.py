@@ -13,6 +13,7 @@ from raftsim.scenario.simulated import sim_target
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
+from raftsim.trace.events import NEW_HISTORY
 from tests.compatibility.stored import LATEST
 
 
@@ -78,3 +79,18 @@ def test_modified_header(
     changed.write_bytes(json.dumps(json.loads(first) | change).encode() + b"\n" + b"".join(rest))
     assert main(["replay", str(changed)]) == 2
     assert message in capsys.readouterr().err
+
+
+def test_trace_from_before_the_note_of_a_new_history_replays(tmp_path, capsys):
+    scenario, trace = tmp_path / "rebuild.yaml", tmp_path / "rebuild.jsonl"
+    steps = "[{put: 1}, {wipe: all}, {restart: all}, {until: {leader: one}}]"
+    scenario.write_text(f"name: a\ntier: agent\nsteps: {steps}\nexpect: {{leader: none}}")
+    assert main(["run", str(scenario), "-seed=1", "-trace", str(trace)]) == 1
+    header, *records, ending = map(json.loads, trace.read_text().splitlines())
+    kept = [record for record in records if record["fields"] != [*NEW_HISTORY]]
+    assert len(kept) == len(records) - 1
+    kept = [record | {"seq": seq, "cause": None} for seq, record in enumerate(kept, 1)]
+    trace.write_text("".join(f"{json.dumps(line)}\n" for line in (header, *kept, ending | {"events": len(kept)})))
+    capsys.readouterr()
+    assert main(["replay", str(trace)]) == 0
+    assert capsys.readouterr().out.startswith("SAME    a (seed 1): violated")
