@@ -25,6 +25,7 @@ class StepParser:
     def __init__(self, scenario: Scenario, target: Target) -> None:
         self.other_hosts: tuple[str, ...] = ()  # hosts that aren't servers, but whose links can have faults
         self._scenario = scenario
+        self._target = target
         self._is_live = target.events() is None
         zones = [*scenario.cluster.zone_of.values(), *(zone for pair in scenario.network.zones for zone in pair)]
         clients = [group.name for group in scenario.clients]
@@ -32,6 +33,7 @@ class StepParser:
 
     def step(self, document: dict[str, Any]) -> tuple[Step, Field]:
         """Return a step and its source. Raises BadScenario, or TargetError if the cluster doesn't support the step."""
+        self._names.add_servers(self._target.names)
         with self._names.including(self.other_hosts if document.keys() & _LINK_VERBS else ()):
             step, field = self.parse(lambda field, names: (read_step(field, names), field), document)
         if self._is_live:

@@ -45,3 +45,9 @@ def test_action_during_a_wait_keeps_its_place():
     steps = [step for step in read(script)["steps"] if step.keys() & {"crash", "restart", "run"}]
     assert [next(iter(step)) for step in steps] == ["crash", "run", "restart", "run", "crash", "run"]
     assert run_simulated(parse(script, "saved.yaml"), 1, lambda _: None).verdict == "pass"
+
+
+def test_user_can_act_on_a_server_that_the_scenario_added():
+    script = saved_after_restart("name: watched\nsteps: [{put: 1}, {join: 1}, {run: 1s}, {crash: n4}]", 4)
+    assert {"restart": "n4"} in read(script)["steps"]
+    assert run_simulated(parse(script, "saved.yaml"), 1, lambda _: None).verdict == "pass"
