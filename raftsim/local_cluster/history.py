@@ -27,6 +27,8 @@ _LINES: Final = {
     MEMBERS: re.compile(rf"{_TIME}raftsim\.raft: {log_markers.CONFIG_IN_EFFECT} (index=\d+ .*)"),
     RECOVERY: re.compile(rf"{_TIME}(?:{_OWN_RECOVERY}|{_PRODUCT_RECOVERY})(.*peers\.json)"),
 }
+_RECOVERED_MEMBERS: Final = re.compile(r" Members: (.+?)\. The log ends at index (\d+)")
+_NON_VOTER: Final = " (non-voter)"
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +40,7 @@ class HistoryEvent:
     node: str
     detail: str = ""
     step: Mapping[str, Any] | None = None  # see `action_log.Action`
+    recovered: Membership | None = None  # the membership after a RECOVERY, if the log states it
 
 
 def read_history(directory: Path, plan: Plan) -> list[HistoryEvent]:
@@ -55,9 +58,19 @@ def _read_log(path: Path, node: str) -> Iterator[HistoryEvent]:
             for line in log:
                 for what, pattern in _LINES.items():
                     if match := pattern.match(line):
-                        yield HistoryEvent(datetime.fromisoformat(match[1]).timestamp(), what, node, match[2])
+                        time = datetime.fromisoformat(match[1]).timestamp()
+                        recovered = _recovered_members(line) if what == RECOVERY else None
+                        yield HistoryEvent(time, what, node, match[2], recovered=recovered)
     except FileNotFoundError:
         return
+
+
+def _recovered_members(line: str) -> Membership | None:
+    if (match := _RECOVERED_MEMBERS.search(line)) is None:
+        return None
+    members = match[1].split(", ")
+    voters = frozenset(id for id in members if not id.endswith(_NON_VOTER))
+    return Membership(int(match[2]), voters, frozenset(id.removesuffix(_NON_VOTER) for id in members) - voters)
 
 
 @dataclass(frozen=True, slots=True)

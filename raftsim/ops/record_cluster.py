@@ -28,6 +28,7 @@ _ENDS_LEADERSHIP: Final = (
     action_log.READDRESS,
     history.ROLE,
 )
+_STARTS: Final = (action_log.START, action_log.RESTART, action_log.READDRESS)
 _SETTLING_TIMEOUTS: Final = 3  # election timeouts, after which a deposed or isolated leader has stepped down
 _VERBS: Final = {
     **{name: name for name in STEP_FAULTS},
@@ -63,7 +64,9 @@ class ScenarioFromLog(RecordedSteps):
             if self.is_full and self._is_action(event):  # The final checks must not depend on later actions.
                 self.left_out.append(f"the actions after the first {self.action_count}, which don't fit in a scenario")
                 break
-            self.add(self._steps_for(event), event.time, self._leader, elections)
+            # A start is logged once the server is ready, which may be after the election that it made possible.
+            may_lack_leader = event.what in _STARTS and not self._has_quorum()
+            self.add(self._steps_for(event), event.time, None if may_lack_leader else self._leader, elections)
             if event.what == history.ROLE and event.detail == LEADER:
                 self._leader, elections = event.node, elections + 1
             elif event.node == self._leader and event.what in _ENDS_LEADERSHIP:
@@ -112,7 +115,7 @@ class ScenarioFromLog(RecordedSteps):
             self._may_have_exited.discard(name)
             was_up = False
             yield {Crash.name: name}  # Unlike `stop`, this also works if the fault stopped the server.
-        if event.what in (action_log.START, action_log.RESTART, action_log.READDRESS):
+        if event.what in _STARTS:
             self._up.add(name)
             if event.what == action_log.START and name not in self._started:
                 self._started.add(name)
@@ -122,7 +125,7 @@ class ScenarioFromLog(RecordedSteps):
         if event.what == history.REQUEST:
             yield from self._request(history.logged_request(event))
         elif event.what == history.RECOVERY:
-            self.left_out.append(f"the recovery of {name} with peers.json")
+            yield from self._recovery(name, event.recovered)
         elif event.what == history.MEMBERS:
             yield from self._members(event.detail)
         elif event.what == action_log.RESTART:
@@ -181,6 +184,20 @@ class ScenarioFromLog(RecordedSteps):
                 self._may_have_exited.add(server)
             yield dict(logged)
 
+    def _recovery(self, name: str, members: Membership | None) -> Iterator[Step]:
+        """Yield the steps that precede a server's start from peers.json. The action log has the start itself."""
+        if members is None or not members.all <= self._names.keys():
+            self.left_out.append(f"the recovery of {name} with peers.json")
+            return
+        if name in self._up:
+            self._up.discard(name)
+            yield {Crash.name if name in self._may_have_exited else Stop.name: name}
+        self._membership = members
+        self._may_not_vote.discard(name)
+        groups = {"voters": members.voters, "non_voters": members.others}
+        names = {key: sorted(self._names[id] for id in ids) for key, ids in groups.items() if ids}
+        yield {"peers_json": {"node": name, **names}}
+
     def _heal(self) -> Iterator[Step]:
         self._isolated.clear()
         self._isolated_until_restart.clear()
@@ -195,6 +212,8 @@ class ScenarioFromLog(RecordedSteps):
             identifier = next((query[key][0] for key in ("id", "address") if key in query), "")
             if identifier in self._names:
                 yield from transfer_steps(self._names[identifier])
+            else:
+                self.left_out.append(f"{request.method} {request.path}")
         elif url.path not in _MEMBERSHIP:
             self.left_out.append(f"{request.method} {url.path}")
 

@@ -15,7 +15,7 @@ from raftsim.local_cluster.history import HistoryEvent
 from raftsim.ops.record_cluster import ScenarioFromLog
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.language.write_faults import fault_steps
-from raftsim.scenario.language.yaml_output import Step, write
+from raftsim.scenario.language.yaml_output import Step, read, write
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS
 from tests.polling import wait_until
@@ -240,3 +240,36 @@ def test_record_a_live_cluster(
     assert actions == [f"crash: {first.name}", f"remove: {first.name}", f"isolate: {second.name}", "heal: all"]
     assert load("outage.yaml").name == "outage"
     assert main(["run", "outage.yaml", "-seed=1"]) == 0
+
+
+def test_transfer_to_an_unknown_server_is_listed() -> None:
+    path = "/v1/operator/raft/transfer-leadership?id=stranger"
+    transfer = HistoryEvent(2.0, history.REQUEST, "n1", f"PUT path={path} status=200")
+    assert ScenarioFromLog(PLAN, [*STARTUP, transfer]).left_out == [f"PUT {path}"]
+
+
+@pytest.mark.integration
+@pytest.mark.live
+def test_record_a_recovery(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
+    monkeypatch.delenv("NOMAD_ADDR", raising=False)
+    monkeypatch.chdir(tmp_path)
+    spec = ClusterSpec(http_port=0, rpc_port=0, faults=True)
+    cluster = LocalCluster.create(tmp_path / "clusters" / "default", spec)
+    try:
+        cluster.start()
+        assert cluster.await_leader(60)
+        cluster.wipe("n2")
+        cluster.wipe("n3")
+        assert main(["cluster", "recover", "-yes"]) == 0
+        assert main(["record", "-o=recovery.yaml"]) == 0
+    finally:
+        cluster.destroy()
+    assert {"peers_json": {"node": "n1", "voters": ["n1"]}} in read(Path("recovery.yaml").read_text())["steps"]
+    for seed in (1, 2):
+        assert main(["run", "recovery.yaml", f"-seed={seed}"]) == 0
+
+
+def test_start_that_is_logged_after_the_election_that_it_enabled() -> None:
+    events = [(Crash.name, "n1"), (Crash.name, "n2"), (history.ROLE, "n3", "leader"), (action_log.START, "n2")]
+    assert_replays([HistoryEvent(2.0 + i, *event) for i, event in enumerate(events)], DURABLE)
