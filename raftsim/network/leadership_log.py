@@ -4,7 +4,7 @@ The file has fixed-size records, and a leader keeps rewriting its last one. So t
 killed. It's never synced, and only grows with each election and each outage. Times use `time.monotonic`, which is
 shared by all processes on a machine.
 
-A leader can't see that a follower's disk is stalled, so the scenario lists the stalls that it injects in a second file.
+A leader can't see that a follower's disk is stalled or failing, so the scenario lists those faults in a second file.
 """
 
 import asyncio
@@ -13,7 +13,7 @@ import json
 import os
 import struct
 import time
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
@@ -73,7 +73,9 @@ class LeadershipLog:
     def _save(self) -> None:
         now = self._now()
         with suppress(OSError, ValueError):
-            self._watch.disks_stalled(now, json.loads(_stalls_path(self._path).read_bytes()))
+            stalls, failing = json.loads(_stalls_path(self._path).read_bytes())
+            self._watch.disks_stalled(now, stalls)
+            self._watch.disks_failing(failing)
         for period in self._watch.ended:
             self._write(_pack(period), is_final=True)
         self._watch.ended.clear()
@@ -99,10 +101,10 @@ class LeadershipLog:
         self._has_open_record = not is_final
 
 
-def write_stalls(log_path: Path, stalls: Mapping[str, float]) -> None:
-    """Tell the server with this log when each stalled disk works again, by server ID."""
+def write_stalls(log_path: Path, stalls: Mapping[str, float], failing: Collection[str]) -> None:
+    """Tell the server with this log when each stalled disk works again, and which disks are failing, by server ID."""
     with suppress(OSError):  # A measurement must not stop the scenario.
-        _stalls_path(log_path).write_text(json.dumps(stalls), encoding="utf-8")
+        _stalls_path(log_path).write_text(json.dumps([stalls, [*failing]]), encoding="utf-8")
 
 
 def _stalls_path(log_path: Path) -> Path:

@@ -96,12 +96,44 @@ def test_stalled_quorum_counts_from_its_start_without_writes(head, steps, length
         assert (outage.start_s, outage.length_s) == pytest.approx((fault_s, length_s), abs=0.06)
 
 
+@pytest.mark.parametrize("offset_ms", range(10, 100, 20))
+def test_short_stall_is_no_outage_even_if_a_heartbeat_arrives_during_it(offset_ms):
+    head = "require_effects: false\ncluster: {heartbeat: 100ms, election: [1s, 2s]}"
+    figures, _ = run(f"{{run: {offset_ms}ms}}, {{disk: {{node: {FOLLOWERS}, stall: 30ms}}}}, {{run: 1s}}", head)
+    assert not figures.outages
+
+
+def test_overlapping_short_stalls_are_one_outage():
+    stalls = f"{{repeat: 20, steps: [{{disk: {{node: {FOLLOWERS}, stall: 80ms}}}}, {{run: 50ms}}]}}"
+    figures, _ = run(f"{stalls}, {{run: 1s}}", "require_effects: false")
+    assert [outage.length_s for outage in figures.outages] == [pytest.approx(1, abs=0.1)]
+
+
+@pytest.mark.parametrize(
+    ("servers", "fault", "is_outage"),
+    [
+        (FOLLOWERS, "read_only: true", True),
+        ("[leader, follower:1]", "fail: sync", True),
+        ("all", "fail: write", True),
+        ("leader", "read_only: true", False),
+        (FOLLOWERS, "fail: rename", False),
+        (FOLLOWERS, "fill: 0", False),
+    ],
+)
+def test_failing_quorum_counts_from_its_start_without_writes(servers, fault, is_outage):
+    steps = f"{{disk: {{node: {servers}, {fault}}}}}, {{run: 1s}}, {{disk: {{node: all, repair: true}}}}, {{run: 1s}}"
+    figures, fault_s = run(steps, "require_effects: false", "agent")
+    outages = [(outage.start_s, outage.length_s) for outage in figures.outages]
+    assert outages == [pytest.approx((fault_s, 1), abs=0.06)] * is_outage
+
+
 @pytest.mark.live
-def test_stalled_followers_are_an_outage_on_idle_live_servers():
+@pytest.mark.parametrize("fault", [{"stall": "forever"}, {"read_only": True}], ids=["stalled", "read-only"])
+def test_stalled_followers_are_an_outage_on_idle_live_servers(fault):
     with Cluster.launch(on="live", require_effects=False) as cluster:
         leader = cluster.wait_for_leader()
         assert cluster.write("a", "b").ok
-        cluster.disk([name for name in cluster.names if name != leader], stall="forever")
+        cluster.disk([name for name in cluster.names if name != leader], **fault)
         cluster.run("1s")
         assert not cluster.figures().outages[-1].ended
 

@@ -34,6 +34,12 @@ test("an outage lasts until the next leader commits", () => {
   assert.match(lastOutage(live(...KILLED, ...ELECTED), true), /no leader for at most 92 ms/);
 });
 
+test("a later outage under the same leader doesn't replace the failover", () => {
+  const paused = [[830, "n2", "pause", null], [831, "n2", "resume", null], commit(831, "n2")];
+  assert.match(lastOutage(live(...KILLED, ...ELECTED, ...paused)), /^n1 .* 92 ms, .*\. n2 .* 830.0 s: no leader for/);
+  assert.match(lastOutage(live(...KILLED, ...ELECTED, [830, "n2", "crash", 0])), /^n2 .* no leader since/);
+});
+
 test("the wait for the first leader isn't an outage, and isn't zero either", () => {
   assert.equal(timeWithoutLeader(live(LED[0]), 0, 9), null);
   assert.equal(timeWithoutLeader(live(...LED), 0, 9), 0);

@@ -79,6 +79,26 @@ def test_stalled_disks_without_writes(tmp_path, servers, tier):
     assert len(page_output("outages", path)) == 1
 
 
+@pytest.mark.parametrize(
+    ("servers", "fault", "count"),
+    [("[leader, follower:1]", "read_only: true", 1), ("all", "fail: sync", 1), ("leader", "fail: write", 0)],
+)
+def test_failing_disks_without_writes(tmp_path, servers, fault, count):
+    path = str(tmp_path / "trace.jsonl")
+    steps = f"{{disk: {{node: {servers}, {fault}}}}}, {{run: 1s}}, {{disk: {{node: all, repair: true}}}}, {{run: 1s}}"
+    run_traced(scenario_of(steps, "require_effects: false", "agent"), 1, lambda _: None, path)
+    assert_same_outages(path)
+    assert len(page_output("outages", path)) == count
+
+
+def test_short_stalls_are_no_outage(tmp_path):
+    path = str(tmp_path / "trace.jsonl")
+    steps = "{repeat: 5, steps: [{disk: {node: [follower:1, follower:2], stall: 30ms}}, {run: 320ms}]}"
+    head = "require_effects: false\ncluster: {heartbeat: 100ms, election: [1s, 2s]}"
+    run_traced(scenario_of(steps, head), 1, lambda _: None, path)
+    assert page_output("outages", path) == []
+
+
 @pytest.mark.parametrize("cut_ms", range(0, 60, 20))
 @pytest.mark.parametrize(("then", "count"), [("{run: 1s}", 0), ("{isolate: leader}, {run: 2s}", 1)])
 def test_heartbeats_that_were_not_recorded_are_no_outage(tmp_path, cut_ms, then, count):

@@ -18,6 +18,7 @@ from raftsim.network.leadership_log import write_stalls
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 from raftsim.server.faults.fault_json import parse_model, plain_model
 from raftsim.server.faults.link_model import Link, NetworkModel
+from raftsim.trace.timeline.cluster_watch import LOG_OPERATIONS
 
 FOREVER_S: Final = 1e12  # JSON has no infinity
 # Keys are (link, src ID, dst ID, effect), (disk, name, fault), (slow, name), and (messages,).
@@ -98,8 +99,9 @@ class LiveFaultState:
         nodes = self._cluster.nodes
         disks = {nodes[name].plan.id: faults.disk for name, faults in self.desired.items() if name in nodes}
         stalls = {id: disk["stalled_until"] for id, disk in disks.items() if "stalled_until" in disk}
+        failing = [id for id, disk in disks.items() if disk.get("failing", {}).keys() & LOG_OPERATIONS]
         for node in nodes.values():
-            write_stalls(node.leadership_path, stalls)
+            write_stalls(node.leadership_path, stalls, failing)
 
     def send(self, name: str, desired: Mapping[str, Any]) -> None:
         """Send a one-off request to a running server, and store the effect report that it returns.

@@ -1,6 +1,7 @@
 """Pass servers' events to a `LeaderWatch` for each leader, and collect the periods in which they could commit."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from math import inf
 from typing import Final
 
 from raftsim.trace import events
@@ -12,6 +13,8 @@ from raftsim.trace.timeline.read_roles import LEADER
 
 TRANSFER_REQUEST: Final = "TransferLeadership"
 STOPS: Final = (events.CRASH, events.HALT, events.ERROR)
+LOG_OPERATIONS: Final = ("write", "sync")  # Every entry needs these. A full disk may still have preallocated space.
+_FAILING: Final = frozenset({("read-only",), *(("fail", operation) for operation in LOG_OPERATIONS)})
 
 
 class ClusterWatch:
@@ -45,6 +48,8 @@ class ClusterWatch:
         self._apply_s: dict[str, float] = {}
         self._faults = ActiveFaults()
         self._stalls: Mapping[str, float] = {}
+        self._stalled_since_s: dict[str, float] = {}
+        self._failing: Collection[str] = ()
         self._names: dict[str, str] = {}  # by server ID
 
     def __call__(self, event: Event) -> None:
@@ -64,6 +69,7 @@ class ClusterWatch:
             watch = self.leaders[name] = LeaderWatch(name, leader_id or name, term, self.ended.append)
             watch.configured(*self._configs.get(name, ((), ())))
             watch.disk_stalled(now, self._stalled_until_s(watch.id, name))
+            watch.has_failing_disk = self._is_failing(watch.id, name)
 
     def configured(self, name: str, voters: Collection[str], outgoing: Collection[str]) -> None:
         self._configs[name] = voters, outgoing
@@ -95,7 +101,9 @@ class ClusterWatch:
         self._names[id] = name
 
     def acknowledged(self, now: float, watch: LeaderWatch, follower_id: str, round: int, match_index: int) -> None:
-        if not self._stalls or self._stalled_until_s(follower_id, self._names.get(follower_id, "")) <= now:
+        if self._failing and self._is_failing(follower_id, self._names.get(follower_id, "")):
+            return
+        if not (self._stalls and self._is_stalled(now, follower_id)):
             watch.acknowledged(now, follower_id, round, match_index)
 
     def fault_injected(self, now: float, words: Sequence[str]) -> FaultChange:
@@ -105,14 +113,33 @@ class ClusterWatch:
         change = self._faults.note(now, words)
         stalls = {fault.target[0]: fault.until for fault in self._faults.unrepaired if fault.name == "disk stall"}
         self.disks_stalled(now, stalls)
+        lasting = (fault for fault in self._faults.unrepaired if fault.family == "disk" and fault.until == inf)
+        self.disks_failing({fault.target[0] for fault in lasting if fault.variant in _FAILING})
         return change
+
+    def disks_failing(self, servers: Collection[str]) -> None:
+        """Replace the names or IDs of the servers whose disks would fail the next write to the log."""
+        self._failing = servers
+        for name, watch in self.leaders.items():
+            watch.has_failing_disk = self._is_failing(watch.id, name)
+
+    def _is_failing(self, id: str, name: str) -> bool:
+        return id in self._failing or name in self._failing
 
     def disks_stalled(self, now: float, stalls: Mapping[str, float]) -> None:
         """Replace the times until which disks are stalled. The keys are server names or IDs."""
         if stalls != self._stalls:
+            continued = {key: self._stalled_since_s[key] for key, until_s in self._stalls.items() if until_s >= now}
+            self._stalled_since_s = dict.fromkeys(stalls, now) | continued
             self._stalls = stalls
             for name, watch in self.leaders.items():
                 watch.disk_stalled(now, self._stalled_until_s(watch.id, name))
+
+    def _is_stalled(self, now: float, id: str) -> bool:
+        """Return whether a follower's disk is in a stall that's longer than ordinary latency."""
+        key = id if id in self._stalls else self._names.get(id, "")
+        until_s = self._stalls.get(key, 0.0)
+        return until_s > now and until_s > self._stalled_since_s[key] + RESOLUTION_S
 
     def _stalled_until_s(self, id: str, name: str) -> float:
         return self._stalls.get(id, self._stalls.get(name, 0.0))

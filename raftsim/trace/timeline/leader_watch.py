@@ -2,8 +2,8 @@
 
 A leader proves that it can commit by committing. With nothing to commit, it's enough that a quorum with an up-to-date
 log acknowledges a heartbeat. A period ends when the leader steps down or stops running, or when it waits too long for
-the next proof. Heartbeats don't use the disk, so they prove nothing about a server whose disk is known to be stalled.
-Simulated servers, live servers, and traces share this code.
+the next proof. Heartbeats don't use the disk, so they prove nothing about a server whose disk is known to be stalled
+or failing. Simulated servers, live servers, and traces share this code.
 """
 
 from collections import deque
@@ -58,6 +58,7 @@ class LeaderWatch:
         self.term = term
         self._name = name
         self.id = id
+        self.has_failing_disk = False  # If so, a write would stop this server, and the others need their own quorum.
         self._on_end = on_end
         self._quorums: list[Collection[str]] = []
         self._commit = 0
@@ -106,7 +107,9 @@ class LeaderWatch:
             self._end_stall(now)
             if 0 <= self._last_round < round - _SKIPPED_ROUNDS and now - self._last_round_s > RESOLUTION_S:
                 self._skip_unrecorded_rounds(now)
-            self._last_round = self._acknowledged[self.id] = round
+            if not self.has_failing_disk:
+                self._acknowledged[self.id] = round
+            self._last_round = round
             self._last_round_s = now
             self._rounds.append((round, now))
             self._wait(now)

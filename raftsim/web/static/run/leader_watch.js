@@ -15,6 +15,8 @@ const PENDING_ROUNDS = 4096;
 const SKIPPED_ROUNDS = 4;
 
 export class LeaderWatch {
+  /** If so, a write would stop this server, and the others need their own quorum. */
+  hasFailingDisk = false;
   /** @type {string[][]} */
   quorums = [];
   #commit = 0;
@@ -78,7 +80,7 @@ export class LeaderWatch {
     if (hasGap && now - this.#lastRoundAt > RESOLUTION_S) this.#skipUnrecordedRounds(now);
     this.#lastRound = round;
     this.#lastRoundAt = now;
-    this.#acknowledged.set(this.id, round);
+    if (!this.hasFailingDisk) this.#acknowledged.set(this.id, round);
     append(this.#rounds, { round, time: now }, PENDING_ROUNDS);
     this.#wait(now);
     this.#confirmRounds(now);

@@ -15,6 +15,7 @@ import { LeaderWatch, RESOLUTION_S } from "./leader_watch.js";
 const NOT_FAULTS = new Set("add ask change held note operator reads request restart say transfer".split(" "));
 const REPAIR = /^(heal\b|disk \S+ (repair|mend|slow 1(\.0)?)$|dns \S+ repair$|clock \S+ 1(\.0)? 0(\.0)?$)/;
 const DISK_REPLACEMENTS = new Set(["attach disk", "stale data", "wipe"]);
+const FAILING = /^disk \S+ (read-only|fail (write|sync) \S+)$/;
 const TURNED_OFF = /^(?!disk |dns |clock |hold ).* (0|0\.0|None)$/;
 
 export class Leadership {
@@ -32,6 +33,10 @@ export class Leadership {
   #applyTimes = new Map();
   /** When each stalled disk works again. @type {Map<string, number>} */
   #stalls = new Map();
+  /** When each of those stalls began. @type {Map<string, number>} */
+  #stallStarts = new Map();
+  /** The servers whose disks would fail the next write to the log. @type {Set<string>} */
+  #failing = new Set();
   /** The followers' names, by ID. @type {Map<string, string>} */
   #names = new Map();
   /** @type {number[]} */
@@ -71,7 +76,8 @@ export class Leadership {
     } else if (kind === "fault") this.#noteFault(fields);
     else if (kind === "crash" || kind === "halt" || kind === "error") this.#stop(node);
     else if (kind === "send" && fields.type === "AppendReply") this.#names.set(fields.src, node);
-    else if (watch && !(kind === "deliver" && this.#isStalled(fields.src))) noteLeaderEvent(watch, time, kind, fields);
+    else if (watch && !(kind === "deliver" && this.#cannotWrite(fields.src)))
+      noteLeaderEvent(watch, time, kind, fields);
   }
 
   /** Discard what ended before this time, except for the start of an outage that lasted beyond it. @param {number} time */
@@ -88,23 +94,33 @@ export class Leadership {
     const watch = new LeaderWatch(name, id, term, (period) => this.#ended.push(period));
     watch.quorums = this.#quorums.get(name) ?? [];
     watch.diskStalled(this.#now, this.#stalls.get(name) ?? 0);
+    watch.hasFailingDisk = this.#failing.has(name);
     this.#leaders.set(name, watch);
   }
 
-  /** @param {string} id */
-  #isStalled(id) {
-    return (this.#stalls.get(this.#names.get(id) ?? id) ?? 0) > this.#now;
+  /** Return whether a follower's disk is failing, or stalled for longer than ordinary latency. @param {string} id */
+  #cannotWrite(id) {
+    const name = this.#names.get(id) ?? id;
+    if (this.#failing.has(name)) return true;
+    return (this.#stalls.get(name) ?? 0) > Math.max(this.#now, (this.#stallStarts.get(name) ?? 0) + RESOLUTION_S);
   }
 
   /** @param {string[]} words */
-  #noteStall([family, name, change, length]) {
+  #noteDisk(words) {
+    const [family, name, change, length] = words;
     if (family === "disk" && change === "stall") {
       const until = length === "inf" ? Infinity : this.#now + Number(length);
+      if ((this.#stalls.get(name) ?? -1) < this.#now) this.#stallStarts.set(name, this.#now);
       this.#stalls.set(name, Math.max(until, this.#stalls.get(name) ?? 0));
-    } else if (family === "disk" ? change === "repair" || change === "mend" : DISK_REPLACEMENTS.has(family))
+    } else if (family === "disk" ? change === "repair" || change === "mend" : DISK_REPLACEMENTS.has(family)) {
       this.#stalls.delete(name);
+      this.#failing.delete(name);
+    } else if (FAILING.test(words.join(" "))) this.#failing.add(name);
     else return;
-    this.#leaders.get(name)?.diskStalled(this.#now, this.#stalls.get(name) ?? 0);
+    const watch = this.#leaders.get(name);
+    if (!watch) return;
+    watch.diskStalled(this.#now, this.#stalls.get(name) ?? 0);
+    watch.hasFailingDisk = this.#failing.has(name);
   }
 
   /** @param {string} name */
@@ -134,7 +150,7 @@ export class Leadership {
   #noteFault(words) {
     if (words[0] === "slow apply") this.#applyTimes.set(words[1], Number(words[2]));
     if (NOT_FAULTS.has(words[0])) return;
-    this.#noteStall(words);
+    this.#noteDisk(words);
     const text = words.join(" ");
     (REPAIR.test(text) || TURNED_OFF.test(text) ? this.#repairTimes : this.#faultTimes).push(this.#now);
   }

@@ -5,14 +5,22 @@ import { duration } from "../page/number_format.js";
 /** @typedef {import("./run.js").Run} Run */
 
 /**
- * Describe the most recent outage, or return an empty string if the available history doesn't contain its start.
+ * Describe the most recent outage. If the leader survived it, as with a slow commit, also keep the last failover.
  * @param {Run} run
  * @param {boolean} [real] whether the servers are live, in which case a crash is recorded at its earliest possible time
  */
 export function lastOutage(run, real = false) {
-  const outage = run.leadership.outages?.at(-1);
-  if (!outage) return "";
-  const { start_s, length_s, old_leader, next_leader } = outage;
+  const outages = run.leadership.outages ?? [];
+  const failover = outages.findLast(({ old_leader, next_leader }) => old_leader !== next_leader);
+  const shown = outages.filter((outage) => outage === failover || outage === outages.at(-1));
+  return shown.flatMap((outage) => describe(run, outage, real) || []).join(" ");
+}
+
+/**
+ * Describe an outage, or return an empty string if the available history doesn't contain its start.
+ * @param {Run} run @param {import("./leadership.js").Outage} outage @param {boolean} real
+ */
+function describe(run, { start_s, length_s, old_leader, next_leader }, real) {
   const seq = run.seqAt(start_s);
   if (seq <= run.first || run.isBefore(seq)) return "";
   const loss = `${old_leader} stopped committing at ${start_s.toFixed(1)} s`;
