@@ -22,7 +22,7 @@ from raftsim.virtual.cpython_internals import (
 )
 from raftsim.virtual.isolation import warn
 from raftsim.virtual.replacements import CLOCK_METHODS, DATE, METHODS, STAND_INS
-from raftsim.virtual.stable_hashes import ORIGINALS, install_hashes
+from raftsim.virtual.stable_hashes import AsyncioInRun, install_hashes
 from raftsim.virtual.stand_ins import StandIn
 
 # A class, such as `select.epoll`, is only replaced by name, because its methods and instances also refer to it.
@@ -105,8 +105,9 @@ def patched() -> Iterator[None]:
             undo.callback(_restore_new_modules, set(sys.modules))
             install_hashes()
             _patch_methods(undo)
-            _substitute_classes(undo)
             _captured_functions.replace(undo)
+            undo.callback(setattr, asyncio, "__class__", type(asyncio))
+            asyncio.__class__ = AsyncioInRun
         _patch_functions(undo)
         yield
 
@@ -131,13 +132,6 @@ def _patch_class(owner: type, name: str, value: object, undo: ExitStack) -> None
         undo.callback(delattr, owner, name)
     else:
         undo.callback(set_class_attribute, owner, name, declared)
-
-
-def _substitute_classes(undo: ExitStack) -> None:
-    for subclass, original in ORIGINALS.items():
-        if getattr(asyncio, original.__name__) is original:  # A mock stays.
-            undo.callback(setattr, asyncio, original.__name__, original)
-            setattr(asyncio, original.__name__, subclass)
 
 
 def _patch_functions(undo: ExitStack) -> None:

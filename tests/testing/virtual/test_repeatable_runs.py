@@ -2,7 +2,10 @@
 
 import asyncio
 import concurrent.futures
+import copy
+import importlib
 import os
+import pickle
 import queue
 import random
 import socket
@@ -12,15 +15,19 @@ import tempfile
 import threading
 import time
 import uuid
+import weakref
 from abc import ABC
 from concurrent import interpreters
 from contextlib import closing, suppress
+from typing import Generic, Protocol, TypeVar
+from unittest import mock
 
 import aiohttp
 import pytest
 from aiohttp import web
 
 from raftsim.testing import OutsideSimulation, simulate
+from raftsim.virtual import stable_hashes
 
 NUMBERS = range(16)
 
@@ -219,6 +226,95 @@ def test_future_and_task_classes_work_as_usual():
     before = asyncio.Future, asyncio.Task
     simulate(main)
     assert (asyncio.Future, asyncio.Task) == before
+
+
+def test_program_can_mix_other_bases_into_a_future():
+    class Named(Protocol):
+        name: str
+
+    async def main(_):
+        class Promise(Generic[TypeVar("T")], asyncio.Future): ...  # noqa: PYI059 - libraries use this order
+
+        class Job(asyncio.Future, Named): ...
+
+        assert all(isinstance(value, asyncio.Future) for value in (Promise[int](), Job()))
+        with mock.patch("asyncio.Future") as replaced:
+            assert asyncio.Future is replaced
+
+    simulate(main, nodes=1)
+
+
+def test_module_that_is_imported_in_a_run_gets_the_original_classes(tmp_path, monkeypatch):
+    (tmp_path / "late_library.py").write_text(
+        "from asyncio import Future, Task\nclass Meta(type): ...\nclass Promise(Future, metaclass=Meta): ...\n"
+    )
+    monkeypatch.syspath_prepend(tmp_path)
+
+    async def main(_):
+        return importlib.import_module("late_library")
+
+    library = simulate(main, nodes=1)
+    del sys.modules["late_library"]
+    assert (library.Future, library.Task, library.Promise.__base__) == (asyncio.Future, asyncio.Task, asyncio.Future)
+
+
+def check_ordinary_objects():
+    class Keyed:
+        def __eq__(self, other):
+            return isinstance(other, Keyed)
+
+        def __hash__(self):
+            return 7
+
+    class Worker(threading.Thread, Keyed): ...
+
+    assert len({Worker(), Worker(), Keyed()}) == 1
+
+    event = asyncio.Event()
+    pickled = pickle.dumps(event)
+    group = {event}
+    assert pickle.dumps(event) == pickled
+    assert b"raftsim" not in pickled
+    event.group = group
+    for twin in (copy.deepcopy(event), pickle.loads(pickle.dumps(event))):
+        assert twin in twin.group
+
+
+def test_ordinary_objects_work_during_and_after_a_run():
+    async def main(_):
+        check_ordinary_objects()
+
+    simulate(main, nodes=1)
+    check_ordinary_objects()
+
+
+def test_hash_is_forgotten_with_its_object():
+    async def main(_):
+        event = asyncio.Event()
+        key, reference = id(event), weakref.ref(event)
+        assert key in stable_hashes._hashes
+        del event
+        assert reference() is None
+        assert key not in stable_hashes._hashes
+
+    simulate(main, nodes=1)
+
+
+SET_FROM_BEFORE = """
+import asyncio, queue, threading
+from aiohttp import web
+from raftsim.testing import simulate
+objects = [kind() for kind in (asyncio.Event, queue.Queue, threading.Thread, web.Response, web.WebSocketResponse)]
+members = set(objects)
+async def main(_):
+    assert all(each in members for each in objects)
+simulate(main, nodes=1)
+assert all(each in members for each in objects)
+"""
+
+
+def test_set_from_before_the_first_run_still_finds_its_members():
+    subprocess.run([sys.executable, "-c", SET_FROM_BEFORE], check=True)
 
 
 def test_files_of_earlier_runs_are_never_in_the_way(tmp_path):
