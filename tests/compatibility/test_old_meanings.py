@@ -6,6 +6,7 @@ import pytest
 
 from raftsim.scenario import Cluster
 from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.saved_format import as_run_by
 from raftsim.scenario.language.yaml_output import read, write
 from raftsim.scenario.record_replay import replay, run_traced
 from raftsim.scenario.runner import run_simulated
@@ -14,6 +15,7 @@ HEADERS = [
     "Fails the 'expectation' check: expect {leader: one} does not hold.",
     "To replay: raftsim run saved.yaml -seed=1",
     "Recorded from manual actions. To replay them: raftsim run FILE",
+    "The incident at 2025-01-01 10:00:00, on three servers.",
 ]
 
 
@@ -67,10 +69,37 @@ def test_saved_counterexample_does_not_restart_a_running_server():
     assert elections == [1, 2]
 
 
-def test_old_trace_replays_its_partition(tmp_path, monkeypatch):
+PLAN_FAILURE = """\
+name: mine-not-safe
+about: "IMPOSSIBLE: step 1 (remove n2) fails"
+cluster: {product: nomad, leader: n1}
+steps:
+  - until: {leader: one}
+    within: 20x
+  - remove: n2
+    retry: 10s
+  - until: {leader: one}
+    within: 20x
+"""
+
+
+def test_failure_that_plan_saved_still_fails():
+    report = run_simulated(parse(PLAN_FAILURE, "mine-not-safe.yaml"), 0, lambda _: None)
+    assert "the leader re-adds a running server" in report.problem
+
+
+@pytest.mark.parametrize(("version", "is_old"), [("0.7.0.dev1", True), ("0.7.0.dev10", False), ("0.7.0", False)])
+def test_trace_keeps_the_safeguards_of_its_version(version, is_old):
+    text = "name: a\ncluster: {product: nomad}\nsteps: [{run: 1s}]\n"
+    cluster = parse(as_run_by(version, text), "a.yaml").cluster
+    assert (cluster.safeguards, cluster.raft_protocol) == ((True, 2) if is_old else (False, 3))
+
+
+@pytest.mark.parametrize("version", ["0.6.0", "0.7.0.dev1"])
+def test_old_trace_replays_its_partition(version, tmp_path, monkeypatch):
     written = scenario("partition: [n1, n2]")
     as_it_ran = parse(scenario("partition: [[n1], [n2], [n3], [n4], [n5]]"), "a.yaml")
-    monkeypatch.setattr("raftsim.scenario.record_replay.__version__", "0.6.0")
+    monkeypatch.setattr("raftsim.scenario.record_replay.__version__", version)
     path = str(tmp_path / "trace.jsonl")
     run_traced(replace(as_it_ran, text=written), 1, lambda _: None, path)
     _, _, difference = replay(path)

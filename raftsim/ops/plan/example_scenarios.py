@@ -6,6 +6,7 @@ from typing import Final
 from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.shortest_scenario import shortest_scenario
 from raftsim.ops.plan.verdict_text import verdict
+from raftsim.scenario.language.saved_format import FORMAT_LINE
 from raftsim.scenario.language.yaml_output import Step
 
 PAUSE: Final[Step] = {"run": "2x"}  # so that the steps don't happen simultaneously
@@ -38,4 +39,4 @@ def shortest_failure(assessment: Assessment) -> Example | None:
     name = f"{assessment.plan.name[:55]}-not-safe"
     head = {**assessment.plan.head, "name": name, "about": verdict(assessment)}
     plan = replace(assessment.plan, head=head)
-    return Example(name, shortest_scenario(plan, number, problem), problem.seed)
+    return Example(name, f"{FORMAT_LINE}\n{shortest_scenario(plan, number, problem)}", problem.seed)

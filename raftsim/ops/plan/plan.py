@@ -108,8 +108,15 @@ def _unrolled(steps: Iterable[Step] | Step) -> Iterator[Step]:
 
 
 def head_of(document: Document) -> Document:
-    """Return the keys that describe the cluster."""
-    return {key: document[key] for key in HEAD if key in document}
+    """Return the keys that describe the cluster, which must be valid.
+
+    A product's model gets `safeguards`, so that a removal fails if the product would undo it or lose its quorum.
+    """
+    head: Document = {key: document[key] for key in HEAD if key in document}
+    if "product" in head.get("cluster", {}) and not (cluster := Plan(head, ()).cluster).product.is_simulated:
+        defaults = {"safeguards": True, "raft_protocol": cluster.raft_protocol}  # The first would change the second.
+        head["cluster"] = head["cluster"] | {key: head["cluster"].get(key, value) for key, value in defaults.items()}
+    return head
 
 
 def with_retry(step: Step) -> Step:

@@ -94,6 +94,17 @@ def test_rejected_steps_show_the_cluster_response(mine: str, tmp_path: Path, cap
     assert risk.startswith("If n1 fails right after step 1, writes stop")
 
 
+def test_removal_that_the_product_would_undo_is_reproduced(tmp_path: Path, capsys: Capture) -> None:
+    model, out = tmp_path / "model.yaml", tmp_path / "shortest.yaml"
+    model.write_text("name: model\ncluster: {product: nomad, leader: n1}\nsteps: [{remove: n2}]\n")
+    assert main(["plan", str(model), "-seeds=1", f"-out={out}"]) == 1
+    assert "To reproduce this failure" in capsys.readouterr().out
+    assert out.read_text().startswith("# Format: raftsim.scenario/2\n")
+    assert "raft_protocol: 3" in out.read_text()
+    assert main(["run", str(out), "-seed=0"]) == 1
+    assert "the leader re-adds a running server" in capsys.readouterr().out
+
+
 def test_json_output_for_steps_from_a_file(mine: str, tmp_path: Path, capsys: Capture) -> None:
     out = tmp_path / "shortest.yaml"
     Path(mine).write_text(f"{Path(mine).read_text()}  - put: 3\n  - stop: n3\n")
