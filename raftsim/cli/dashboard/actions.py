@@ -20,6 +20,7 @@ from raftsim.local_cluster.local_faults import LocalFaults
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import FAILURES, ApiRequest, ProductNode
 from raftsim.local_cluster.replaced_servers import replaced_servers
+from raftsim.ops.why.next_step import Kind
 from raftsim.products.programs import adapter_of
 
 WRITTEN_KEY: Final = "demo"
@@ -102,7 +103,7 @@ class Actions:
         if not view.selected and not view.stopped:
             raise NothingToChange("Every server is already running. Select one with the arrow keys to restart it.")
         if view.is_stopped and not view.selected and len(view.servers) > 1:
-            return Action("Start the cluster", cluster_command(self._cluster, "start"), self._start_cluster)
+            return self._start_members(view)
         server = view.selected or view.stopped[0]
         name = server.name
 
@@ -123,10 +124,20 @@ class Actions:
 
         return Action(f"Restart {name}", cluster_command(self._cluster, "node restart", name), restart)
 
-    def _start_cluster(self) -> Result:
+    def _start_members(self, view: ClusterView) -> Action:
+        """Start the servers of the verdict's next step, which leaves out those that aren't members."""
+        command = cluster_command(self._cluster, "start")
+        step = view.verdict.next if view.verdict else None
+        others: list[str] = []
+        if step and step.kind is Kind.START:
+            others = [server.name for server in view.servers if server.name not in step.servers]
+            command = (step.command,) if others else command
+        return Action("Start the cluster", command, lambda: self._start_cluster(others))
+
+    def _start_cluster(self, skip: list[str]) -> Result:
         try:
             cluster = self._reopened()
-            started = cluster.start_stopped(skip=replaced_servers(cluster))
+            started = cluster.start_stopped(skip=skip or replaced_servers(cluster))
         except ClusterError as error:
             return Result(Outcome.UNKNOWN, str(error))
         return Result(Outcome.OK, f"Started {', '.join(started) or 'no servers'}")

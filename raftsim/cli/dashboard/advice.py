@@ -26,6 +26,8 @@ def _with_keys(step: NextStep, view: ClusterView) -> str:
     """Return how to take the step with a key, or "" if no key does the same."""
     if step.kind is Kind.CLEAR_FAULTS and all(fault.is_on_links for fault in view.faults):
         return f"{step.text} Press [h] to heal the links."
+    if step.kind is Kind.START and view.is_stopped and not step.confirmation:
+        return "Press [r] to start the cluster."
     if step.confirmation or not view.stopped or view.stopped[0].name not in step.servers:
         return ""
     server = view.stopped[0]
@@ -33,8 +35,6 @@ def _with_keys(step: NextStep, view: ClusterView) -> str:
         return f"Press [r] to resume {server.name}."
     if step.kind is not Kind.START:
         return ""
-    if view.is_stopped:
-        return "Press [r] to start the cluster." if len(step.servers) == len(view.servers) else ""
     leader = view.leader
     if leader is None or not view.is_writable or server not in view.dead_peers[:1]:
         return f"Press [r] to bring {server.name} back."
