@@ -23,16 +23,20 @@ def _print(*lines: str) -> None:
 OUTPUT: Final = ContextVar("search_output", default=Output(_print, lambda lines: _print(*lines)))  # noqa: B039
 
 
+def _real_now_s() -> float:
+    """Look up the clock every time. A newly stored reference to it would make the next run search the whole heap."""
+    return float(real_function(time, "monotonic")())
+
+
 class Progress:
     """Reports a search's progress once it has been running for a while."""
 
     def __init__(self) -> None:
-        self._clock = real_function(time, "monotonic")
-        self._due_s = self._clock() + _PROGRESS_INTERVAL_S
+        self._due_s = _real_now_s() + _PROGRESS_INTERVAL_S
 
     def update(self, faults: int, done: int, total: int) -> None:
-        if self._clock() >= self._due_s:
-            self._due_s = self._clock() + _PROGRESS_INTERVAL_S
+        if _real_now_s() >= self._due_s:
+            self._due_s = _real_now_s() + _PROGRESS_INTERVAL_S
             OUTPUT.get().progress(
                 f"tried {done:,} of {total:,} {'single faults' if faults == 1 else 'pairs of faults'}"
             )
