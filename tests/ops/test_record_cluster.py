@@ -121,9 +121,9 @@ def test_delays_are_rounded_up() -> None:
 def test_unsupported_changes_are_listed_and_the_length_is_limited() -> None:
     other = HistoryEvent(2.0, history.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200")
     assert ScenarioFromLog(PLAN, [*STARTUP, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
-    endless = [HistoryEvent(2.0 + i, (Pause.name, action_log.RESUME)[i % 2], "n2") for i in range(100)]
-    whole = ScenarioFromLog(PLAN, [*STARTUP, *endless[:80]])
-    assert (whole.action_count, whole.left_out) == (80, [])
+    endless = [HistoryEvent(2.0 + i, (Pause.name, action_log.RESUME)[i % 2], "n2") for i in range(1000)]
+    whole = ScenarioFromLog(PLAN, [*STARTUP, *endless[:900]])
+    assert (whole.action_count, whole.left_out) == (900, [])
     full = ScenarioFromLog(PLAN, [*STARTUP, *endless])
     assert full.left_out == [f"the actions after the first {full.action_count}, which don't fit in a scenario"]
     election = HistoryEvent(200.0, history.ROLE, "n3", "leader")
@@ -158,12 +158,18 @@ DURABLE, NO_LEADER = [{"acked": "present"}], [{"leader": "none"}]
         pytest.param("crash n2, crash n3", NO_LEADER, id="leader about to step down"),
         pytest.param("isolate n1, pause n2", NO_LEADER, id="isolated leader about to step down"),
         pytest.param("crash n1, wipe n2, restart n2", [], id="quorum needs a wiped server"),
-        pytest.param("pause n2, resume n2, " * 50 + "crash n1, crash n2", DURABLE, id="truncated"),
+        pytest.param("pause n2, resume n2, " * 50 + "crash n1, crash n2", NO_LEADER, id="long"),
     ],
 )
 def test_recording_that_ends_before_the_cluster_settles_replays(actions: str, expected: list[Step]) -> None:
     events = [HistoryEvent(2.0 + 0.3 * i, *action.split()) for i, action in enumerate(actions.split(", "))]
     assert_replays(events, expected)
+
+
+def test_truncated_recording_replays(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("raftsim.scenario.interactive.recorded_steps.MAX_STEPS", 40)
+    actions = ("pause n2, resume n2, " * 10 + "crash n1, crash n2").split(", ")
+    assert_replays([HistoryEvent(2.0 + 0.3 * i, *action.split()) for i, action in enumerate(actions)], DURABLE)
 
 
 def assert_replays(events: list[HistoryEvent], expected: list[Step]) -> None:

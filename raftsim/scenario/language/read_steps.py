@@ -24,7 +24,7 @@ from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.scenario_model import Step
 from raftsim.scenario.steps.run_phases import Repeat
 
-MAX_STEPS: Final = 200
+MAX_STEPS: Final = 2000
 
 
 def _repeat(block: Block, field: Field, names: Names) -> Repeat:

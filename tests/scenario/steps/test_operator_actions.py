@@ -313,8 +313,8 @@ def test_repeat_step() -> None:
     report = run_simulated(parse(HEAD + steps, "x"), 7, lambda line: output.append(line.text))
     assert report.verdict == PASS, report.reason
     assert output.count("crash n1 = n1") == 3
-    with pytest.raises(BadScenario, match="at most 200 steps"):
-        parse(HEAD + "  - repeat: 200\n    steps: [{put: 1}]\n", "x")
+    with pytest.raises(BadScenario, match="at most 2000 steps"):
+        parse(HEAD + "  - repeat: 2000\n    steps: [{put: 1}]\n", "x")
 
 
 def test_expected_body_interpolates_servers() -> None:

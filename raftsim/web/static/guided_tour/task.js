@@ -28,7 +28,7 @@ import { answerText } from "./stops.js";
  *   takeaway: string}} Goal
  */
 
-const MAX_MOVES = 15; // scenarios are limited to 200 steps
+const MAX_MOVES = 15; // the whole scenario runs again after each move
 const FIRST_VALUE = 11; // larger than any value that the lessons write
 const SETTLE_TIME = "5x"; // number of election timeouts to wait, which is almost always enough for an election
 
