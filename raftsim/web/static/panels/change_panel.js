@@ -40,7 +40,8 @@ export class ChangePanel {
     this.#milestone = run.markers.adjacent("membership change", seq + 1, -1);
     this.#change = run.changes.changeAt(this.#milestone);
     const change = this.#milestone === this.#closedAt ? undefined : this.#change;
-    const opens = byId("membership").hidden && this.#hasActed && (run.live || !this.player.playing);
+    const opens =
+      byId("membership").hidden && this.#hasActed && (run.live || (seq === this.#milestone && !this.player.playing));
     setAttributes(byId("membership"), { hidden: !change });
     if (!change) return;
     // In a narrow window, the panel is below the first screen.
