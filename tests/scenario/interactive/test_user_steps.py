@@ -7,6 +7,7 @@ from raftsim.scenario.interactive.live_steps import ObservedFaults, changes
 from raftsim.scenario.interactive.user_steps import FULL, NAME, InteractiveSteps
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_scenario import scenario_from_head
+from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_output import read
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.runner import run_simulated
@@ -162,7 +163,7 @@ def test_rejected_steps_are_not_recorded(runner: InteractiveSteps, step: dict[st
 
 
 def test_full_recording_is_still_a_valid_scenario(runner: InteractiveSteps, target: SimTarget) -> None:
-    for _ in range(30):
+    for _ in range(MAX_STEPS // 4):
         leader = str(target.leader())
         runner.do({"crash": leader})
         target.wait(lambda down=leader: target.leader() not in (None, down), 10)  # type: ignore[misc]
