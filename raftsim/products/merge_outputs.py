@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import fields, replace
 from typing import Final
 
+from raftsim.products.facts import RAFTSIM
 from raftsim.products.log_lag import compare_across, compare_within
 from raftsim.products.observed_cluster import Assumption, Observed, Server, Unreadable
 from raftsim.products.registry import FALLBACK, PRODUCTS
@@ -34,6 +35,9 @@ def merge(outputs: Sequence[Observed]) -> Observed:
         warnings += (
             f"{server.name or server.id} may be too slow for a quorum." for server in servers if server.may_be_slow
         )
+    lacks_probes = not is_diagnosed and product == PRODUCTS[RAFTSIM].title
+    if lacks_probes:
+        warnings.append("A saved status doesn't show that the disks and links work. Run 'raftsim twin' without files.")
     warnings += (
         f"{server.name or server.id} has no entry from the leader's term, which is normal right after an election. "
         "Replace the autopilot report with a new one."
@@ -42,7 +46,7 @@ def merge(outputs: Sequence[Observed]) -> Observed:
     )
     return Observed(
         product,
-        _without_doubtful_states(servers),
+        _without_doubtful_states(servers, lacks_probes=lacks_probes),
         lists_members=first.lists_members and not roster.has_conflict,
         has_conflict=roster.has_conflict,
         may_be_split=any(output.may_be_split for output in outputs),
@@ -57,12 +61,12 @@ def merge(outputs: Sequence[Observed]) -> Observed:
     )
 
 
-def _without_doubtful_states(servers: Sequence[Server]) -> tuple[Server, ...]:
+def _without_doubtful_states(servers: Sequence[Server], *, lacks_probes: bool) -> tuple[Server, ...]:
     """Mark doubtful followers as unknown. A model's leader is always up, so they also stand in for a slow one."""
     has_slow_leader = any(server.leader and server.may_be_slow for server in servers)
 
     def is_doubtful(server: Server) -> bool:
-        return not server.leader and (server.may_be_slow or server.lacks_new_term or has_slow_leader)
+        return not server.leader and (server.may_be_slow or server.lacks_new_term or has_slow_leader or lacks_probes)
 
     return tuple(replace(server, up=None) if server.up and is_doubtful(server) else server for server in servers)
 

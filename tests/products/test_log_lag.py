@@ -78,7 +78,14 @@ def states(texts):
     ("leader", "busy", "stuck"), [(900_000, 899_000, 13), (900_000, 901_000, 890_000), (313, 300, 13)]
 )
 def test_lag_in_one_output(render, leader, busy, stuck):
-    assert states(render({1: leader, 2: busy, 3: stuck})) == [True, True, False]
+    caught_up = None if render is raftsim_status else True
+    assert states(render({1: leader, 2: busy, 3: stuck})) == [True, caught_up, False]
+
+
+def test_saved_raftsim_status_does_not_confirm_the_followers():
+    texts = raftsim_status({1: 20, 2: 20, 3: 20})
+    assert states(texts) == [True, None, None]
+    assert "Run 'raftsim twin' without files." in read(*texts).warnings[0]
 
 
 @pytest.mark.parametrize("render", [etcd_separate, vault_statuses])

@@ -109,7 +109,7 @@ def test_down_state_wins_when_merging() -> None:
     status = read(samples.RAFTSIM_STATUS)
     late = replace(status, servers=tuple(replace(server, up=True) for server in status.servers))
     for outputs in ([late, status], [status, late]):
-        assert [server.up for server in merge(outputs).servers] == [True, True, False]
+        assert [server.up for server in merge(outputs).servers] == [True, None, False]
 
 
 @pytest.mark.parametrize(

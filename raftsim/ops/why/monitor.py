@@ -94,11 +94,11 @@ def settled_verdict(cluster: LocalCluster) -> Verdict:
     return verdict_of(diagnosis)
 
 
-def follow_local(cluster: LocalCluster) -> Iterator[Diagnosis]:
-    return follow(_servers_of(cluster), cluster.directory)
+def follow_local(cluster: LocalCluster, *, quotes_logs: bool = True) -> Iterator[Diagnosis]:
+    return follow(_servers_of(cluster), cluster.directory, quotes_logs=quotes_logs)
 
 
-def follow(servers: Servers, directory: Path | None = None) -> Iterator[Diagnosis]:
+def follow(servers: Servers, directory: Path | None = None, *, quotes_logs: bool = True) -> Iterator[Diagnosis]:
     """Yield a diagnosis about twice a second. `directory` belongs to the servers' local cluster, if they have one."""
     surveyor = Surveyor(servers, servers.product)
     span_s = LEASE_S if servers.product == RAFTSIM else TIME_LIMIT_S
@@ -117,11 +117,16 @@ def follow(servers: Servers, directory: Path | None = None) -> Iterator[Diagnosi
             if servers.product == RAFTSIM:
                 survey = replace(survey, processes=disks.add_to(survey, directory))
         with reading_statuses(survey.product):
-            diagnosis = diagnose(survey)
+            diagnosis = diagnose(survey if quotes_logs else _without_logs(survey))
         is_first = len(survey.rounds) == 1
         if not is_first or diagnosis.health is Health.OUTAGE:  # One round can't show that anything works.
             yield diagnosis
         time.sleep(FIRST_INTERVAL_S if is_first else INTERVAL_S)
+
+
+def _without_logs(survey: Survey) -> Survey:
+    processes = (replace(one, stop_reason=one.stop_reason and "its log has the error") for one in survey.processes)
+    return replace(survey, processes=tuple(processes))
 
 
 def _collect(surveyor: Surveyor, processes: tuple[LocalProcess, ...]) -> Round:

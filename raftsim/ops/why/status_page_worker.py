@@ -1,4 +1,8 @@
-"""The program that `agent/verdict_process.py` starts. It reports verdicts until its input is closed."""
+"""The program that `agent/verdict_process.py` starts. It reports verdicts until its input is closed.
+
+The page needs no token, but a local cluster is read with its owner's permissions. So the reports omit the list of
+faults, and with ACLs, the errors from the servers' logs. Either can name a variable.
+"""
 
 import json
 import os
@@ -24,7 +28,9 @@ def main(requests: BinaryIO, responses: BinaryIO, address: str, tls: dict[str, A
     """`directory` belongs to the server's local cluster, or is "" if it has none."""
     threading.Thread(target=_exit_at_end_of, args=(requests.fileno(),), daemon=True).start()
     for diagnosis in _diagnoses(address, TlsOptions(**tls), directory):
-        responses.write(json.dumps(verdict_of(diagnosis).plain()).encode() + b"\n")
+        verdict = verdict_of(diagnosis).plain()
+        del verdict["faults"]
+        responses.write(json.dumps(verdict).encode() + b"\n")
         responses.flush()
 
 
@@ -38,5 +44,5 @@ def _diagnoses(address: str, tls: TlsOptions, directory: str) -> Iterator[Diagno
         with suppress(ClusterError):
             cluster = LocalCluster.open(Path(directory))
             if any(node.state() != DEAD for node in cluster.nodes.values()):
-                return follow_local(cluster)
+                return follow_local(cluster, quotes_logs=not cluster.plan.spec.acl)
     return follow(Servers([Client(address, tls=tls).without_nomad({})], RAFTSIM))

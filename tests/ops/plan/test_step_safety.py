@@ -12,6 +12,7 @@ from raftsim.ops.plan.forecast import forecast_plan
 from raftsim.ops.plan.plan import LEADER, format_step
 from raftsim.ops.plan.safe_order import NoOrder, safe_order
 from raftsim.ops.plan.shortest_scenario import shortest_scenario
+from raftsim.ops.plan.verdict_text import verdict
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.runner import run_simulated
@@ -180,3 +181,10 @@ def test_ctrl_c_leaves_no_error_in_the_process_pool(monkeypatch: pytest.MonkeyPa
     with pytest.raises(KeyboardInterrupt):
         assess(plan({"name": "x", "cluster": {"nodes": 3}}, "add n4"), range(20), 1, interrupt_second)
     assert errors == []
+
+
+@pytest.mark.parametrize(("product", "is_probed"), [("raftsim", True), ("nomad", False)])
+def test_safe_verdict_says_what_was_not_checked(product: str, *, is_probed: bool) -> None:
+    line = verdict(assess(plan(model(product, 5), "stop n2"), range(1), 1, lambda _: None))
+    assert line.startswith("SAFE: ")
+    assert line.endswith("(not checked: idle disks, packet loss)") != is_probed

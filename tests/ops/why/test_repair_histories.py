@@ -4,9 +4,21 @@ from dataclasses import replace
 
 import pytest
 
+from raftsim.ops.why.diagnosis import diagnose
 from raftsim.ops.why.repair.histories import find_histories
 from raftsim.ops.why.repair.inventory import Presence, Replica
-from raftsim.products.observation import LogSummary, Member, Origin
+from raftsim.ops.why.verdict import verdict_of
+from raftsim.products.observation import (
+    LocalProcess,
+    LogSummary,
+    Member,
+    Observation,
+    Origin,
+    Reachability,
+    Round,
+    Source,
+    Survey,
+)
 from raftsim.server.membership_planner import REQUESTED
 
 
@@ -70,7 +82,11 @@ def test_choice_after_a_recovery(kept: list[Replica], discarded: list[Replica]) 
     assert list(find_histories([*discarded, *kept], [])[0].holders) == kept
 
 
+RECOVERED_TERM = 1_000_002
 GUESSES = {
+    "old majority with more writes": (holders("c", "c", (RECOVERED_TERM, 6), "abc"), holders("ab", "abc", (1, 500))),
+    "old majority with fewer writes": (holders("c", "c", (RECOVERED_TERM, 60), "abc"), holders("ab", "abc", (1, 9))),
+    "old server with a later leader": (holders("c", "c", (RECOVERED_TERM, 6), "abc"), holders("a", "abc", (2, 9))),
     "compaction since the recovery": (holders("ab", "abc", (2, 5)), COMPACTED),
     "unrelated clusters with writes": ([replica("a", "ab"), replica("b", "ab")], [replica("c", "c")]),
     **{
@@ -95,3 +111,37 @@ def test_neither_history_replaces_one_that_may_have_other_writes(first: list[Rep
 def test_history_with_every_write_replaces_the_other(name: str) -> None:
     kept, discarded = find_histories([*CHOICES[name][0], *CHOICES[name][1]], [])
     assert kept.replaces(discarded)
+
+
+def test_recovery_replaces_the_minority_that_it_left_behind() -> None:
+    kept, discarded = find_histories([*holders("c", "c", (RECOVERED_TERM, 9), "abc"), OLD[0]], [])
+    assert kept.holders[0].name == "c"
+    assert kept.replaces(discarded)
+
+
+def test_removed_server_is_only_started_for_an_election_after_confirmation() -> None:
+    """The disk of `b` is unknown, so the removal of `c` may be uncommitted."""
+    before = replica("c", "abc").log
+    after = replace(before, last_index=11, members=before.members[:2], removals={"c": REQUESTED})
+    logs = {"a": replace(after, quorums=(dict.fromkeys("ab", ""),)), "b": None, "c": before}
+    processes = tuple(
+        LocalProcess(
+            id=id,
+            name=id,
+            cluster="",
+            running=False,
+            paused=False,
+            stop_reason="",
+            api_address=f"http://{id}",
+            raft_address=id,
+            log=log,
+        )
+        for id, log in logs.items()
+    )
+    down = Observation(address="", source=Source.LISTED, at_s=0, reach=Reachability.REFUSED)
+    seen = Round(observations=tuple(replace(down, address=one.api_address) for one in processes))
+    diagnosis = diagnose(Survey(product="raftsim", rounds=(seen,), processes=processes))
+    conditions = {step.target: step.condition for step in diagnosis.repair.steps if step.action}
+    assert "you accept starting the removed server c" in conditions.pop("c")
+    assert conditions == {"a": "", "b": ""}
+    assert verdict_of(diagnosis).next.servers == ["a", "b"]

@@ -61,7 +61,7 @@ async def test_isolated_server_is_not_shown_as_a_follower(visit: Visit, cluster:
     cluster.isolate("n3")
     try:
         page = await visit(f"http://{cluster.plan.nodes[2].http_address}/ui/")
-        await expect(page.get_by_role("status")).to_contain_text("n3.global has no leader")
+        await expect(page.locator("#source")).to_contain_text("As seen by n3.global: no leader")
         await expect(page.get_by_role("row", name="n3.global")).to_contain_text("pre-candidate")
         await expect(page.locator("#servers .unreachable")).to_have_count(2)
         await page.goto(f"http://{cluster.plan.nodes[0].http_address}/ui/")
@@ -90,7 +90,7 @@ async def test_leaderless_server_shows_local_state(visit: Visit, tmp_path) -> No
         cluster.kill("n2")
         cluster.kill("n3")
         page = await visit(f"{address}/ui/")
-        await expect(page.get_by_role("status")).to_have_text(re.compile("n1.global has no leader"))
+        await expect(page.get_by_role("status")).to_contain_text("No leader: quorum lost", timeout=60_000)
         await expect(page.get_by_role("cell", name="kept", exact=True)).to_be_visible()
         await visit.leave()
 

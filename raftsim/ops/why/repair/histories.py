@@ -80,10 +80,24 @@ class History:
 
     def replaces(self, other: History) -> bool:
         """Return whether giving up the other history follows from the logs, or from the operator's own recovery."""
-        if other.log.last_write == (0, 0) or self.extends(other):
-            return True
         own, theirs = self.log.last_write, other.log.last_write
-        return self.supersedes(other) and (own == theirs or (own > theirs and not self.log.is_write_compacted))
+        if theirs == (0, 0) or (own == theirs and self.supersedes(other)):
+            return True
+        if self._may_diverge_from(other):
+            return False
+        return self.extends(other) or (self.supersedes(other) and own > theirs and not self.log.is_write_compacted)
+
+    def _may_diverge_from(self, other: History) -> bool:
+        """Return whether both this recovery and the history that it left behind may have accepted writes since.
+
+        A recovery raises the term, so its first write looks later than any of the other's, whenever they were made.
+        """
+        if not self.supersedes(other):
+            return False
+        if self.origin is None:
+            return other.can_elect
+        term, other_term = self.log.last_write[0], other.log.last_write[0]
+        return term > self.origin.term and (other.can_elect or other_term > self.origin.term)
 
     def _may_descend_from(self, other: History) -> bool:
         """A server only records its last recovery, so it can't rule out any history from before the previous one."""

@@ -24,6 +24,7 @@ from raftsim.ops.why.repair.plan import Repair
 from raftsim.ops.why.repair.quorum_plan import plan_quorum
 from raftsim.ops.why.status_rules import mistyped_peers
 from raftsim.products.observation import Reachability, Source, Survey
+from raftsim.server.membership_planner import REQUESTED
 
 # The planner can't fix these problems, so it includes the rules' own steps.
 _NEEDS_INSPECTION: Final = (Cause.DISK, Cause.LAGGING, Cause.SNAPSHOT, Cause.PERMISSION, Cause.TLS)
@@ -166,17 +167,23 @@ class _Planner:
     # Steps that lose nothing
 
     def _revive(self) -> Iterator[Step]:
-        kept = self._kept
         for replica in self._quorum.needed:
             if replica.presence in ABSENT:
-                # With retry_join, starting a removed server would add it back.
-                is_outsider = kept.leader and not kept.member(replica) and replica.id not in kept.log.removals
-                yield from host_steps.bring_back(replica, f"{replica.name} should be a member" if is_outsider else "")
+                yield from host_steps.bring_back(replica, self._condition_to_start(replica))
         if not self._case.faults and (suspects := self._with_broken_links()):
             yield host_steps.restore_links(suspects)
         yield from _inspections(self._findings)
         for announcement in self._quorum.announcements:
             yield replace(self._api, contact=announcement.moved).announce(announcement.listener)
+
+    def _condition_to_start(self, replica: Replica) -> str:
+        """With retry_join, starting a removed server can add it back."""
+        kept = self._kept
+        if kept.member(replica):
+            return ""
+        if kept.log.removals.get(replica.id) == REQUESTED:
+            return f"you accept starting the removed server {replica.name}, which the election may need"
+        return f"{replica.name} should be a member" if kept.leader and replica.id not in kept.log.removals else ""
 
     def _with_broken_links(self) -> list[Replica]:
         kept = self._kept

@@ -143,7 +143,7 @@ class SimulatedSite:
         if condition.startswith("the servers still don't form a cluster"):
             self._world.run_until(self._world.leader, _SETTLE_S)
             return not any(logs[0].has_had_leader for logs in logs_by_history(self._world, sorted(self._known)))
-        assert re.search(r"accept losing|you want to keep|you've recovered", condition), (
+        assert re.search(r"accept losing|accept starting|you want to keep|you've recovered", condition), (
             f"unknown condition: {condition}"
         )
         return True

@@ -135,7 +135,7 @@ def test_recording_of_faults_passes(tmp_path):
     finally:
         site.raftsim("cluster destroy")
     output = run(site, f"run -seed=1 {tmp_path / 'faults.yaml'}")
-    assert all(word in output for word in ("loss", "cut", "read_only", "rate", "apply", "heal"))
+    assert not [word for word in ("loss", "partition", "read_only", "rate", "apply", "heal") if word not in output]
 
 
 def test_fault_from_the_api_is_listed_and_repaired(site):
