@@ -10,7 +10,7 @@ from typing import IO, Any, Final
 
 from raftsim.base.errors import NoEffect, Refused
 from raftsim.web.cluster_control import Clock, LatestVerdict, Recover, StepRunner, TimeTravel
-from raftsim.web.next_step import run_next_step
+from raftsim.web.next_step import NextSteps
 
 ActionResult = dict[str, Any] | IO[bytes]
 Action = Callable[[dict[str, Any]], ActionResult | Future[ActionResult]]  # the call or its future may raise Refused
@@ -36,7 +36,8 @@ def page_actions(
     if runner is not None:
         actions[LIST_ACTIONS] = lambda _: _list_actions(runner, clock)
         actions["do"] = lambda request: _drive(_do(runner, request))
-        actions["next"] = lambda request: _drive(_next(runner, run_next_step(runner, verdict(), recover, request)))
+        next_steps = NextSteps(runner, verdict, recover)
+        actions["next"] = lambda request: _drive(_next(runner, next_steps.run(request)))
         if clock is not None and past is not None:
             actions["back"] = lambda request: _drive(_go_back(past, runner, clock, request))
     return actions

@@ -1,6 +1,7 @@
 """The highlighted button runs exactly the step that the user saw and confirmed."""
 
 from concurrent.futures import Future
+from unittest.mock import patch
 
 import pytest
 
@@ -21,10 +22,33 @@ class Runner:
         return result
 
 
-def press(runner, server, **request):
+def button(runner, server):
     actions = [{"kind": kind, "server": server} for kind in ("wipe", "start")]
-    verdict = {"next": {"label": "Repair", "confirm": "Only continue if the data is lost.", "actions": actions}}
-    return page_actions(runner, None, None, None, lambda: verdict)["next"]({"label": "Repair", **request}).result()
+    step = {"label": "Repair", "text": f"Delete {server}'s data.", "confirm": "Only if it's lost.", "actions": actions}
+    action = page_actions(runner, None, None, None, lambda: {"next": step})["next"]
+    return lambda **request: action({"label": "Repair", **request})
+
+
+def press(runner, server, **request):
+    return button(runner, server)(**request).result()
+
+
+def test_question_says_what_the_step_does():
+    assert press(Runner(), "n2")["question"]["consequences"] == ["Delete n2's data.", "Only if it's lost."]
+
+
+def test_second_tab_cannot_repeat_a_wipe_while_the_verdict_lags():
+    runner, wipe = Runner(), Future()
+    click = button(runner, "n2")
+    first_key, second_key = (click().result()["question"]["key"] for _ in range(2))
+    with patch.object(runner, "do", return_value=wipe):
+        first = click(confirmed=[first_key])
+    with pytest.raises(Refused, match="still running"):
+        click(confirmed=[second_key]).result()
+    wipe.set_result("wiped n2")
+    assert first.result()["told"] == "wiped n2, done"
+    assert "question" in click(confirmed=[second_key]).result()
+    assert runner.done == [({"restart": "n2"}, True)]
 
 
 def test_confirmation_only_covers_the_step_that_it_was_for():

@@ -38,6 +38,7 @@ export function suggestion(verdict) {
  */
 export async function runNextStep(label, confirmed = []) {
   const answer = await followNextStep(label, confirmed);
+  if (answer.error) return answer;
   if (!answer.question) {
     // The verdict lags behind the cluster, and would offer the step that has just run.
     const deadline = performance.now() + VERDICT_LAG_MS;

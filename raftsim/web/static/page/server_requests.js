@@ -96,7 +96,10 @@ export const fetchIsSimulated = async () => host === siteFolder || !!(await host
  * @typedef {{health: "healthy" | "degraded" | "outage" | "unknown", headline: string, writable: boolean | null,
  *   tolerance: number | null, faults: string[], next: NextStep | null}} Verdict
  */
-/** Fetch the running cluster's verdict, which doesn't require the token. @type {() => Promise<{verdict?: Verdict}>} */
+/**
+ * Fetch the running cluster's verdict, which doesn't require the token.
+ * @type {() => Promise<{verdict?: Verdict, error?: string}>}
+ */
 export const fetchVerdict = () => host.ask("verdict");
 
 /**

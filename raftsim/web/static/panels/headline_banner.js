@@ -30,14 +30,7 @@ export class HeadlineBanner {
     const isPast = run.lost ? seq < run.count : run.live && !live && !returns;
     setText(this.#ago, isPast ? `${duration(run.end - time)} in the past` : returns ? "replay" : "");
     setAttributes(byId("player"), { "data-broken": !!problem });
-    const { text, health } = problem
-      ? /** @type {const} */ ({ text: problem, health: "bad" })
-      : run.lost && !isPast
-        ? /** @type {const} */ ({
-            text: "Disconnected from the cluster; its history is still available",
-            health: "bad",
-          })
-        : shownStatus(moment);
+    const { text, health } = problem ? /** @type {const} */ ({ text: problem, health: "bad" }) : shownStatus(moment);
     if (text === this.text) return;
     this.text = text;
     const icon = h("span", { class: "sign", "aria-hidden": "true" }, ICONS[health]);

@@ -68,7 +68,7 @@ const ACTION_KEYS = {
   p: ["do p", "pause or resume the selected server"],
   i: ["do i", "isolate the selected server or heal its links, or isolate the leader if none is selected"],
   h: ["do h", "heal all links"],
-  H: ["do H", "heal all links, restart or resume all servers, and clear all disk and clock faults"],
+  H: ["do H", "clear every fault, release held messages, and restart the members that are down"],
   a: ["do a", "split the vote: isolate the leader and make the other servers request votes simultaneously"],
   A: ["do A", "start an election only on the server with the most up-to-date log"],
   r: ["do r", "write or read as a client"],

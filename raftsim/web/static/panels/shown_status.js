@@ -6,7 +6,10 @@ import { liveVerdict } from "../run/live_verdict.js";
 const HEALTH = /** @type {const} */ ({ healthy: "good", degraded: "weak", outage: "bad", unknown: "unknown" });
 
 /** @param {import("../run/player.js").Moment} moment @returns {import("../cluster/past_status.js").Status} */
-export function shownStatus({ run, state, live }) {
+export function shownStatus({ run, state, seq, live }) {
+  if (run.lost && seq >= run.count) {
+    return { text: "Disconnected from the cluster; its history is still available", health: "bad", tolerance: null };
+  }
   if (!(run.live && live)) return pastStatus(state, run.names);
   const verdict = liveVerdict();
   if (!verdict) return { text: "Checking the cluster…", health: "unknown", tolerance: null };
