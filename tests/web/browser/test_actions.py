@@ -91,6 +91,19 @@ async def test_simulated_cluster_recovers_from_wiped_disks(address, history, vis
     assert await follow_to_health(page) == 1
 
 
+async def test_second_half_of_a_double_click_confirms_nothing(address, history, visit):
+    page = await healthy_page(visit, address)
+    for name in ("n2", "n3"):
+        await asyncio.wrap_future(history.do({"wipe": name}))
+    await page.get_by_role("button", name="Recover from n1").click()
+    await page.get_by_role("button", name="Continue").hover()
+    await page.mouse.down(click_count=2)
+    await page.mouse.up(click_count=2)
+    await page.locator("#confirmation").get_by_role("button", name="Cancel").click()
+    await expect(page.locator("#done")).to_have_text("Canceled before discarding any data.")
+    assert "peers_json" not in history.script
+
+
 async def test_new_token_reloads_the_page(address, visit):
     page = await healthy_page(visit, address)
     async with page.expect_event("load"):

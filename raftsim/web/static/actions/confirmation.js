@@ -16,7 +16,7 @@ export function confirm({ warning, consequences, prompt, logs }) {
       { method: "dialog", class: "row" },
       h("b", {}, prompt),
       h("button", { autofocus: true }, "Cancel"),
-      h("button", { value: "yes", class: "danger" }, "Continue"),
+      h("button", { value: "yes", class: "danger", click: ignoreRepeat }, "Continue"),
     ),
   );
   dialog.returnValue = "";
@@ -24,6 +24,11 @@ export function confirm({ warning, consequences, prompt, logs }) {
   return new Promise((resolve) =>
     dialog.addEventListener("close", () => resolve(dialog.returnValue === "yes"), { once: true }),
   );
+}
+
+/** The dialog can open under the pointer in the middle of a double click. @param {MouseEvent} event */
+function ignoreRepeat(event) {
+  if (event.detail > 1) event.preventDefault();
 }
 
 /** @param {NonNullable<Question["logs"]>} logs */
