@@ -8,6 +8,8 @@ from typing import Final
 ROLE_ENTERED: Final = "entering %s state:"
 REQUEST_ANSWERED: Final = "answered: method="
 REQUEST_FIELDS: Final = "%s path=%s status=%s"  # follows REQUEST_ANSWERED and starts with the method
+REQUEST_DETAILS: Final = " details="  # follows REQUEST_FIELDS for a change, and is followed by JSON
+IN_ACTION_LOG: Final = "X-Raftsim-Logged"  # the header of a fault request that servers leave to the action log
 CONFIG_IN_EFFECT: Final = "configuration in force:"
 PEERS_JSON_APPLIED: Final = ": followed."
 STARTING: Final = "==> Starting raftsim agent..."

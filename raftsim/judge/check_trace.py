@@ -2,10 +2,11 @@
 
 import re
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 from typing import Final
 
+from raftsim.base.phrases import listed
 from raftsim.check.all_checkers import INVARIANTS
 from raftsim.check.client_history.verdict import OK, VIOLATED
 from raftsim.check.commitment import Durability
@@ -109,11 +110,12 @@ def check_trace(trace: TraceReader) -> tuple[Clients | None, InvariantResults]:
 
 
 def _worst(results: list[Clients]) -> Clients | None:
-    """Return the first cluster's result with a violation, or else one that's undecided, or else the last one."""
-    if not results:
-        return None
+    """Return the first cluster's result with a violation, or else one that's undecided, or else every count."""
+    if len(results) < 2:
+        return next(iter(results), None)
     failed = [each for each in results if each.illegal] or [each for each in results if each.verdict != OK]
-    return failed[0] if failed else results[-1]
+    counts = f"{len(results)} histories, with {listed([each.reason for each in results])}"
+    return failed[0] if failed else replace(results[-1], reason=counts)
 
 
 def _limits(header: Header) -> Limits | None:

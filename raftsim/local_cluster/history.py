@@ -1,8 +1,10 @@
 """Read a local cluster's history from its action log and its servers' logs."""
 
+import json
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
@@ -17,6 +19,9 @@ REQUEST: Final = "request"  # a client request; `detail` is the method, path, an
 MEMBERS: Final = "members"  # `detail` is the logged configuration
 RECOVERY: Final = "recovery"  # the server was recovered from a peers.json file; `detail` ends with its path
 
+MAX_KEPT_BYTES: Final = 10 << 20  # size limit for the events that are kept from a server's deleted logs
+_KEPT: Final = "history.log"
+_LOGS: Final = (_KEPT, "agent.log.1", "agent.log")  # oldest first
 _TIME: Final = r"^ *(\S+) \[[A-Z]+\] +"
 _REQUEST: Final = log_markers.REQUEST_FIELDS % (r"(?P<method>\S+)", r"(?P<path>\S+)", r"(?P<status>\d+)")
 _OWN_RECOVERY: Final = rf"raftsim\.agent: (?=.*{re.escape(log_markers.PEERS_JSON_APPLIED)} )"
@@ -41,28 +46,72 @@ class HistoryEvent:
     detail: str = ""
     step: Mapping[str, Any] | None = None  # see `action_log.Action`
     recovered: Membership | None = None  # the membership after a RECOVERY, if the log states it
+    details: Mapping[str, Any] | None = None  # a REQUEST's effect (see http/logged_changes.py), logged since 0.7.0
 
 
 def read_history(directory: Path, plan: Plan) -> list[HistoryEvent]:
     """Return the cluster's full history in chronological order."""
     events = [HistoryEvent(one.time, one.what, one.node, step=one.step) for one in action_log.read(directory)]
     for node in plan.nodes:
-        for name in ("agent.log.1", "agent.log"):  # oldest first
+        for name in _LOGS:
             events += _read_log(directory / node.name / name, node.name)
     return sorted(events, key=lambda event: event.time)
 
 
+def incomplete_logs(directory: Path, plan: Plan) -> list[str]:
+    """Return the servers whose logs don't go back to their first start, which is logged once they're ready."""
+    first_starts = {one.node: one.time for one in reversed(action_log.read(directory)) if one.what == action_log.START}
+    started = [node.name for node in plan.nodes if node.name in first_starts]
+    return [name for name in started if _first_time(directory / name) > first_starts[name]]
+
+
+def rotate_log(directory: Path) -> None:
+    """Rotate the log in a server's directory, and keep the events from the log that this deletes. Raises OSError."""
+    kept, previous, current = (directory / name for name in _LOGS)
+    timed = (line for line in _lines(previous) if re.match(_TIME, line))
+    # The first line shows `incomplete_logs` how far back the events go.
+    text = next(timed, "") + "".join(line for line in timed if _is_worth_keeping(line))
+    with kept.open("a", encoding="utf-8") as file:
+        file.write(text)
+    if kept.stat().st_size > MAX_KEPT_BYTES:
+        kept.unlink()
+    current.replace(previous)
+
+
+def _is_worth_keeping(line: str) -> bool:
+    is_workload = _LINES[REQUEST].match(line) and "[DEBUG]" in line
+    return not is_workload and any(pattern.match(line) for pattern in _LINES.values())
+
+
+def _first_time(directory: Path) -> float:
+    for name in _LOGS:
+        for line in _lines(directory / name):
+            if match := re.match(_TIME, line):
+                with suppress(ValueError):
+                    return datetime.fromisoformat(match[1]).timestamp()
+    return float("inf")
+
+
+def _lines(path: Path) -> Iterator[str]:
+    with suppress(FileNotFoundError), path.open(encoding="utf-8", errors="replace") as log:
+        yield from log
+
+
 def _read_log(path: Path, node: str) -> Iterator[HistoryEvent]:
-    try:
-        with path.open(encoding="utf-8", errors="replace") as log:
-            for line in log:
-                for what, pattern in _LINES.items():
-                    if match := pattern.match(line):
-                        time = datetime.fromisoformat(match[1]).timestamp()
-                        recovered = _recovered_members(line) if what == RECOVERY else None
-                        yield HistoryEvent(time, what, node, match[2], recovered=recovered)
-    except FileNotFoundError:
-        return
+    for line in _lines(path):
+        for what, pattern in _LINES.items():
+            if match := pattern.match(line):
+                time = datetime.fromisoformat(match[1]).timestamp()
+                recovered = _recovered_members(line) if what == RECOVERY else None
+                details = _details(line[match.end() :]) if what == REQUEST else None
+                yield HistoryEvent(time, what, node, match[2], recovered=recovered, details=details)
+
+
+def _details(text: str) -> Mapping[str, Any] | None:
+    with suppress(ValueError):
+        if isinstance(details := json.loads(text.removeprefix(log_markers.REQUEST_DETAILS)), dict):
+            return details
+    return None
 
 
 def _recovered_members(line: str) -> Membership | None:

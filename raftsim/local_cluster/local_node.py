@@ -19,11 +19,12 @@ from typing import Any, ClassVar, Final
 from raftsim.agent.process import DEAD, ProcessId, poll_until
 from raftsim.agent.server_files import FAULTS, NODE_ID
 from raftsim.base import system
-from raftsim.base.log_markers import ERROR_PREFIX, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
+from raftsim.base.log_markers import ERROR_PREFIX, IN_ACTION_LOG, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
 from raftsim.base.mount_points import remove_directory
 from raftsim.local_cluster.cluster_spec import NodePlan, with_dotted_keys
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.history import rotate_log
 from raftsim.server.status_types import ServerStatus
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
@@ -200,7 +201,7 @@ class ClusterNode:
         self.await_orphan()
         log_path = self.log_path
         if log_path.exists() and log_path.stat().st_size > _MAX_LOG_BYTES:
-            log_path.replace(log_path.with_suffix(".log.1"))
+            rotate_log(log_path.parent)
         arguments = ["agent", f"-config={self.directory / CONFIG}"]
         if self.starts_new_cluster:
             arguments.append("-bootstrap-wait=0s")
@@ -359,7 +360,8 @@ class ClusterNode:
         Raises OSError, HTTPException, or ValueError. ConnectionRefusedError means that nothing was sent.
         """
         with closing(credentials.connection(self.plan.http_port, timeout_s)) as connection:
-            connection.request(method, path, body, credentials.headers | self.headers())
+            logged = {IN_ACTION_LOG: "1"} if path.startswith(_FAULTS) else {}
+            connection.request(method, path, body, credentials.headers | self.headers() | logged)
             response = connection.getresponse()
             content = response.read(_MAX_BODY_BYTES)
             if response.length:  # the server exited partway through its response

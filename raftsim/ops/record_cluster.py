@@ -3,25 +3,23 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from copy import deepcopy
 from typing import Any, Final
-from urllib.parse import parse_qs, urlsplit
 
 from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.faults.table import Repair
+from raftsim.http.logged_changes import route_of
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster_spec import Plan
 from raftsim.local_cluster.history import HistoryEvent, Membership
+from raftsim.ops.record_requests import InexpressibleRequest, RequestSteps
 from raftsim.raft.roles import LEADER
-from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
+from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps
 from raftsim.scenario.interactive.user_steps import FINAL_WAIT
 from raftsim.scenario.language.write_faults import repair_step
 from raftsim.scenario.language.yaml_output import Step
 
-_TRANSFER: Final = "/v1/operator/raft/transfer-leadership"
-# The effects of these requests show up in the logged configurations.
-_MEMBERSHIP: Final = ("/v1/operator/raft/peer", "/v1/raftsim/members")
 _ENDS_LEADERSHIP: Final = (
     *(name for name, kind in STEP_FAULTS.items() if kind.interrupts_service),
     action_log.RESTART,
@@ -45,6 +43,7 @@ class ScenarioFromLog(RecordedSteps):
         super().__init__([ONE_LEADER, {"put": 10}])
         self.left_out: list[str] = []
         self._names = {identifier: node.name for node in plan.nodes for identifier in (node.id, node.rpc_address)}
+        self._requests = RequestSteps(plan, events)
         self._leader: str | None = None
         self._membership: Membership | None = None
         self._known = {node.name for node in plan.nodes[: plan.spec.nodes]}
@@ -76,9 +75,10 @@ class ScenarioFromLog(RecordedSteps):
     def _is_action(self, event: HistoryEvent) -> bool:
         """Return whether an event needs any steps, without tracking it."""
         request = history.logged_request(event)
-        if event.what == history.ROLE or (request and not _is_operator_change(request)):
+        if event.what == history.ROLE or (request and not route_of(request.method, request.path)):
             return False
-        return any(deepcopy(self)._steps_for(event))
+        trial = deepcopy(self)
+        return any(trial._steps_for(event)) or trial.left_out != self.left_out
 
     def expectations(self) -> list[Step]:
         """Return the expectations that hold once the cluster has settled after the last action."""
@@ -123,7 +123,7 @@ class ScenarioFromLog(RecordedSteps):
         elif event.what in (Stop.name, Crash.name, Wipe.name):
             self._up.discard(name)
         if event.what == history.REQUEST:
-            yield from self._request(history.logged_request(event))
+            yield from self._request(event)
         elif event.what == history.RECOVERY:
             yield from self._recovery(name, event.recovered)
         elif event.what == history.MEMBERS:
@@ -203,19 +203,16 @@ class ScenarioFromLog(RecordedSteps):
         self._isolated_until_restart.clear()
         yield {"heal": "all"}
 
-    def _request(self, request: history.LoggedRequest | None) -> Iterator[Step]:
-        if request is None or not _is_operator_change(request):
+    def _request(self, event: HistoryEvent) -> Iterator[Step]:
+        try:
+            steps = self._requests.steps(event, self._known, may_have_leader=self._has_quorum() is not False)
+        except InexpressibleRequest as reason:
+            request = history.logged_request(event)
+            assert request is not None
+            self.left_out.append(f"{request.method} {request.path}: {reason}")
             return
-        url = urlsplit(request.path)
-        if url.path == _TRANSFER:
-            query = parse_qs(url.query)
-            identifier = next((query[key][0] for key in ("id", "address") if key in query), "")
-            if identifier in self._names:
-                yield from transfer_steps(self._names[identifier])
-            else:
-                self.left_out.append(f"{request.method} {request.path}")
-        elif url.path not in _MEMBERSHIP:
-            self.left_out.append(f"{request.method} {url.path}")
+        self._known.update(name for step in steps if "join" in step for name in step["join"]["ids"])
+        yield from steps
 
     def _members(self, detail: str) -> Iterator[Step]:
         current, previous = history.membership(detail), self._membership
@@ -247,10 +244,6 @@ class ScenarioFromLog(RecordedSteps):
         members = {self._names.get(id) for id in self._membership.all} if self._membership else set()
         if members <= self._up - self._may_have_exited - self._isolated - self._paused:
             self.steps.append({"until": {"converged": True}})
-
-
-def _is_operator_change(request: history.LoggedRequest) -> bool:
-    return request.method != "GET" and 200 <= request.status < 300 and request.path.startswith("/v1/operator/")
 
 
 def _among(value: Any, names: Collection[str]) -> Any:

@@ -120,7 +120,9 @@ def test_delays_are_rounded_up() -> None:
 
 def test_unsupported_changes_are_listed_and_the_length_is_limited() -> None:
     other = HistoryEvent(2.0, history.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200")
-    assert ScenarioFromLog(PLAN, [*STARTUP, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
+    assert ScenarioFromLog(PLAN, [*STARTUP, other]).left_out == [
+        "PUT /v1/operator/autopilot/configuration?cas=3: the server didn't log its details"
+    ]
     endless = [HistoryEvent(2.0 + i, (Pause.name, action_log.RESUME)[i % 2], "n2") for i in range(1000)]
     whole = ScenarioFromLog(PLAN, [*STARTUP, *endless[:900]])
     assert (whole.action_count, whole.left_out) == (900, [])
@@ -251,7 +253,9 @@ def test_record_a_live_cluster(
 def test_transfer_to_an_unknown_server_is_listed() -> None:
     path = "/v1/operator/raft/transfer-leadership?id=stranger"
     transfer = HistoryEvent(2.0, history.REQUEST, "n1", f"PUT path={path} status=200")
-    assert ScenarioFromLog(PLAN, [*STARTUP, transfer]).left_out == [f"PUT {path}"]
+    assert ScenarioFromLog(PLAN, [*STARTUP, transfer]).left_out == [
+        f"PUT {path}: it names a server that isn't in this cluster"
+    ]
 
 
 @pytest.mark.integration

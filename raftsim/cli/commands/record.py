@@ -15,7 +15,7 @@ from raftsim.cli.printing.terminal import data_output
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster_spec import Plan, load_plan
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.history import read_history
+from raftsim.local_cluster.history import incomplete_logs, read_history
 from raftsim.local_cluster.select_cluster import select_cluster
 from raftsim.ops.record_cluster import ScenarioFromLog
 from raftsim.products.registry import ADDRESS_VARIABLES
@@ -48,8 +48,9 @@ def record(*, name: str | None, file: str) -> None:
     """Turn your actions on a local cluster into a scenario.
 
     The scenario covers everything since the cluster was created. That includes the faults and repairs from
-    'raftsim cluster', as well as leadership and membership changes made with operator commands. It runs in virtual time
-    and elects the same leaders.
+    'raftsim cluster', and changes made through the API, except for writes to variables. It runs in virtual time, elects
+    the same leaders, and contains no secrets. If it can't reproduce an action, such as the restore of another cluster's
+    snapshot, the file and the output name that action.
 
     The exit code is 0 if the scenario has every action, 1 if it lacks some, 2 for invalid input, 3 if there's nothing
     to record, and 4 if the cluster doesn't exist.
@@ -64,6 +65,8 @@ def record(*, name: str | None, file: str) -> None:
     recording = ScenarioFromLog(plan, read_history(directory, plan))
     if action_log.is_full(directory):
         recording.left_out.append("the actions since the cluster's action log became full")
+    for server in incomplete_logs(directory, plan):
+        recording.left_out.append(f"any requests and membership changes in the missing start of {server}'s log")
     if not recording.action_count and not recording.left_out:
         raise Failure(
             f"nothing to record: no actions have been taken on cluster {directory.name}",
@@ -94,7 +97,7 @@ def _text(recording: ScenarioFromLog, plan: Plan, name: str) -> str:
     return write(
         {
             "name": re.sub("[^a-z0-9]+", "-", name.lower()).strip("-") or "recorded",
-            "cluster": cluster_of(plan.spec),
+            "cluster": cluster_of(plan.spec) | ({"acl": True} if plan.spec.acl else {}),
             **({} if recording.requires_effects else {"require_effects": False}),
             "steps": recording.steps,
             **({"expect": expectations} if expectations else {}),

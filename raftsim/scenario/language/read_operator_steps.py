@@ -35,6 +35,7 @@ REQUEST: Final[dict[str, Schema]] = {
     "node": schemas.SELECTOR,
     "send": {"type": ["object", "array"]},
     "token": schemas.TEXT,
+    "owner": schemas.BOOLEAN,
     "reset_file": one_of(schemas.AMOUNT, schemas.TEXT),
     **{method: {"type": "string", "pattern": "^/v1/"} for method in METHODS},
 }
@@ -149,6 +150,8 @@ def request(block: Block, field: Field, names: Names) -> operator_actions.Operat
         raise field.problem(
             f"'operator' requires exactly one method (choose from: {', '.join(METHODS)}), got {field.show()}"
         )
+    if "owner" in spec and "token" in spec:
+        raise field.problem("'owner' can't be combined with 'token'")
     (method,) = methods
     return operator_actions.Operator(
         server=spec.get("node", names.selector, LEADER),
@@ -163,6 +166,7 @@ def request(block: Block, field: Field, names: Names) -> operator_actions.Operat
         retry_s=block.get("retry", Field.duration_s, 0.0),
         text=f"{method} {spec.entries[method][1].word}",
         keep=block.get("keep", lambda value: _keep(value, names), ()),
+        as_owner=spec.get("owner", Field.boolean, default=False),
     )
 
 

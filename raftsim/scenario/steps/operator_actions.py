@@ -412,6 +412,7 @@ class Operator:
     retry_s: float
     text: str
     keep: tuple[tuple[str, str], ...] = ()  # the response values to save, as (name, path) pairs
+    as_owner: bool = False
 
     async def execute(self, context: RunContext) -> None:
         deadline = context.target.now() + self.retry_s * context.target.slack
@@ -458,7 +459,7 @@ async def call_operator(context: RunContext, name: str, step: Operator, *, wait:
     reset_index = expand_references(step.reset_index, context)
     if not re.fullmatch(r"[0-9]{1,19}", reset_index):
         raise Ended(INVALID, f"operator {step.text}: 'reset_file' requires an index, but {step.reset_index} isn't one")
-    call = Call(step.method, target, body, step.token, int(reset_index))
+    call = Call(step.method, target, body, step.token, int(reset_index), step.as_owner)
     called = context.requests.timestamp()
     ticket = context.target.call(name, call)
     if wait:

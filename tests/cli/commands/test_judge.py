@@ -190,4 +190,7 @@ def test_judge_starts_over_at_a_new_history(
     assert main(["run", str(scenario), "-seed=1", "-trace", trace]) == 0
     capsys.readouterr()
     assert main(["judge", trace]) == 0
-    assert "Linearizable:" in capsys.readouterr().out
+    out = " ".join(capsys.readouterr().out.split())
+    assert "Linearizable:" in out
+    assert f"{rebuilds + 1} histories" in out
+    assert out.count(" operations") == rebuilds + 1

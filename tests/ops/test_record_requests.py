@@ -1,0 +1,145 @@
+"""`raftsim record`: every request that changes a cluster is either reproduced or named."""
+
+import json
+import uuid
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.http.endpoints.nomad_stubs import absent_routes
+from raftsim.http.logged_changes import MAX_DETAILS_BYTES, RULES, Change
+from raftsim.http.routes import ROUTES
+from raftsim.local_cluster import action_log, history
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.history import HistoryEvent
+from raftsim.ops.record_cluster import ScenarioFromLog
+from raftsim.scenario.language.yaml_output import read
+from tests.ops.test_record_cluster import PLAN, STARTUP
+from tests.polling import wait_until
+
+WORKLOAD = {"/v1/var/"}
+CHANGE_NOTHING = {
+    "/v1/agent/monitor",
+    "/v1/agent/servers",
+    "/v1/operator/autopilot/health",
+    "/v1/operator/license",
+    "/v1/system/gc",
+    "/v1/system/reconcile/summaries",
+    *(path for path, _ in absent_routes()),
+}
+
+
+def test_every_route_that_accepts_writes_has_a_decision() -> None:
+    writable = {path for path, route in ROUTES.items() if route.methods not in ("GET", "GET HEAD")}
+    assert writable - WORKLOAD - CHANGE_NOTHING == RULES.keys()
+
+
+def test_details_are_limited() -> None:
+    change = Change("/v1/namespace", "/v1/namespace", json.dumps({"Description": "x" * MAX_DETAILS_BYTES}).encode())
+    assert json.loads(change.details(200, {})) == {"too_large": True}
+
+
+@pytest.mark.parametrize(
+    ("status", "details", "reason"),
+    [
+        (200, {"too_large": True}, "too large"),
+        (500, {"unknown": True}, "unknown"),
+        (200, {"send": {"Name": "${a}"}}, "${"),
+    ],
+)
+def test_request_without_a_step_is_named(status, details, reason) -> None:
+    event = HistoryEvent(2.0, history.REQUEST, "n1", f"PUT path=/v1/namespace status={status}", details=details)
+    (line,) = ScenarioFromLog(PLAN, [*STARTUP, event]).left_out
+    assert reason in line
+
+
+def test_events_survive_rotation_or_their_loss_is_detected(tmp_path, monkeypatch) -> None:
+    server = tmp_path / "n1"
+    server.mkdir()
+    action_log.note(tmp_path, action_log.Action(1.5, action_log.START, "n1"))
+    for second in range(1, 5):
+        line = f"1970-01-01T00:00:0{second}.000Z [INFO]  raftsim.raft: entering leader state: term={second}\n"
+        (server / "agent.log").write_text(line * 2)
+        history.rotate_log(server)
+    times = [event.time for event in history.read_history(tmp_path, PLAN) if event.what == history.ROLE]
+    assert times == [1, 1, 2, 2, 3, 3, 4, 4]
+    assert history.incomplete_logs(tmp_path, PLAN) == []
+    monkeypatch.setattr(history, "MAX_KEPT_BYTES", 10)
+    (server / "agent.log").write_text(line)
+    history.rotate_log(server)
+    assert history.incomplete_logs(tmp_path, PLAN) == ["n1"]
+
+
+@pytest.mark.integration
+@pytest.mark.live
+def test_changes_replay_without_secrets(tmp_path, monkeypatch, capsys) -> None:
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
+    monkeypatch.delenv("NOMAD_ADDR", raising=False)
+    monkeypatch.chdir(tmp_path)
+    spec = ClusterSpec(http_port=0, rpc_port=0, faults=True, acl=True)
+    cluster = LocalCluster.create(tmp_path / "clusters" / "default", spec, tied=True)
+
+    def send(method, path, body=None):
+        with closing(cluster.credentials.connection(leader.http_port, 60)) as connection:
+            data = json.dumps(body) if isinstance(body, dict) else body
+            connection.request(method, f"/v1/{path}", data, cluster.credentials.headers)
+            response = connection.getresponse()
+            content = response.read()
+        assert response.status == 200, content
+        return json.loads(content) if content.startswith((b"{", b"[")) else content
+
+    def has_logged(text):
+        return text in (cluster.directory / leader.name / "agent.log").read_text()
+
+    try:
+        cluster.start()
+        name = cluster.await_leader(60).name
+        (leader,) = (node for node in cluster.plan.nodes if node.name == name)
+        follower = next(node for node in cluster.plan.nodes if node is not leader)
+        secrets = [cluster.credentials.token, str(uuid.uuid4()), "variable-value"]
+        send("PUT", "acl/bootstrap", {"BootstrapSecret": secrets[1]})
+        send("PUT", "var/a", {"Items": {"a": secrets[2]}})
+        send("PUT", "acl/policy/p", {"Name": "p", "Rules": 'operator {\n  policy = "read"\n}'})
+        role = send("PUT", "acl/role", {"Name": "r", "Policies": [{"Name": "p"}]})
+        token = send("PUT", "acl/token", {"Type": "client", "Roles": [{"ID": role["ID"]}]})
+        secrets.append(token["SecretID"])
+        send("PUT", f"acl/token/{token['AccessorID']}", token | {"Name": "renamed"})
+        send("DELETE", f"acl/token/{token['AccessorID']}")
+        send("DELETE", f"acl/role/{role['ID']}")
+        archive = send("GET", "operator/snapshot")
+        send("PUT", "namespace/team", {"Name": "team"})
+        send("PUT", "operator/autopilot/configuration", {"MaxTrailingLogs": 77, "LastContactThreshold": "1s"})
+        send("PUT", "operator/autopilot/configuration?cas=99999", {"MaxTrailingLogs": 88})
+        send("PUT", "operator/scheduler/configuration", {"SchedulerAlgorithm": "spread"})
+        (first_key,) = send("GET", "operator/keyring/keys")
+        send("PUT", "operator/keyring/rotate?full=true")
+        send("DELETE", f"operator/keyring/key/{first_key['KeyID']}")
+        send("PUT", "raftsim/compaction", {"snapshot_threshold_entries": 500})
+        send("PUT", "operator/snapshot", archive)
+        send("PUT", f"agent/join?address={follower.rpc_address}")
+        cluster.isolate(follower.name)
+        cluster.heal()
+        cluster.kill(follower.name)
+        send("PUT", f"agent/force-leave?node={follower.name}.global")
+        wait_until(lambda: has_logged("force-leave"))
+        assert main(["record", "-o=all.yaml"]) == 0
+        send("PUT", "raftsim/fault/link", {"block": []})
+        wait_until(lambda: has_logged("fault/link"))
+        assert main(["record", "-o=incomplete.yaml"]) == 1
+        text = Path("all.yaml").read_text()
+        written = text + "".join(path.read_text() for path in cluster.directory.glob("*/agent.log"))
+    finally:
+        cluster.destroy()
+    assert "PUT /v1/raftsim/fault/link" in capsys.readouterr().err
+    assert "PUT /v1/raftsim/fault/link" in Path("incomplete.yaml").read_text()
+    assert not [secret for secret in secrets if secret in written]
+    steps = read(text)["steps"]
+    requests = [step["operator"] for step in steps if "operator" in step]
+    assert len(requests) == 16
+    assert [spec["send"]["MaxTrailingLogs"] for spec in requests if "autopilot" in spec.get("put", "")] == [77]
+    assert {"restore": "snapshot-1"} in steps
+    for seed in (1, 2):
+        assert main(["run", "all.yaml", f"-seed={seed}"]) == 0
