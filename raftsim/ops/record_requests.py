@@ -40,7 +40,7 @@ class RequestSteps:
     def steps(self, event: HistoryEvent, servers: Collection[str], *, may_have_leader: bool) -> list[Step]:
         """Return the steps for a REQUEST event, given the scenario's servers so far. Raises InexpressibleRequest."""
         request = history.logged_request(event)
-        route = request and route_of(request.method, request.path)
+        route = route_of(request.method, request.path) if request else None
         if request is None or route is None:
             return []
         replay, details = RULES[route].replay, event.details or {}

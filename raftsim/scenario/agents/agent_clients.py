@@ -17,7 +17,7 @@ from raftsim.agent_sim.disk import SERVER_DIR
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.http.send_once import send_once
 from raftsim.scenario.live.server_links import SETTINGS, ServerLinks
-from raftsim.scenario.model.operator_calls import OUTCOME, Call, Reply, outcome_of
+from raftsim.scenario.model.operator_calls import OUTCOME, OWNER_TOKEN, Call, Reply, outcome_of
 from raftsim.scenario.model.target import TargetError
 from raftsim.scenario.simulated.sim_api import BROKEN_CONNECTION, REFUSED_CONNECTION
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE, Command, Outcome, Query
@@ -26,7 +26,6 @@ from raftsim.trace.events import CRASH, Event
 _Job = Callable[[ClientContext], Coroutine[None, None, None]]
 _Done = Callable[[Outcome], None]
 
-OWNER_TOKEN: Final = "scenario-owner"  # As in a local cluster, a step needs none of the scenario's tokens.
 # A request waits this long, so that the client has noticed a crash or a restart at the same instant.
 _SEND_DELAY_S: Final = 0.0002
 _HOST: Final = "scenario client"  # not a valid server name

@@ -19,9 +19,9 @@ from raftsim.faults.fault import EffectCount
 from raftsim.machine.acl_records import digest
 from raftsim.network.addresses import endpoint
 from raftsim.raft.config import Server
-from raftsim.scenario.agents.agent_clients import OWNER_TOKEN, AgentClients
+from raftsim.scenario.agents.agent_clients import AgentClients
 from raftsim.scenario.agents.message_faults import MessageFaults
-from raftsim.scenario.model.operator_calls import Call
+from raftsim.scenario.model.operator_calls import OWNER_TOKEN, Call
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken, Pairs
 from raftsim.server.faults.delays import Uniform

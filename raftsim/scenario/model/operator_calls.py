@@ -12,6 +12,7 @@ from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
 # Matches a reference in a request to a server or to a value saved from an earlier response.
 REFERENCE: Final = re.compile(r"\$\{([a-z][a-z0-9_-]*(?:\.\d{1,2})?)(?:\.(address|name))?\}")
+OWNER_TOKEN: Final = "scenario-owner"  # As in a local cluster, a step needs none of the scenario's tokens.
 OUTCOME: Final = "X-Raft-Outcome"
 # Scenario files and the API use the same keywords.
 CHANGES: Final = {"voter": VOTER, "non-voter": LEARNER, "remove": REMOVE}

@@ -55,11 +55,11 @@ class Serving:
 class SimAcl:
     """Implements `http.server_interface.AclInfo` with an agent's default limits."""
 
-    owner = ""
     min_ttl_ns = 60 * 10**9
     max_ttl_ns = 24 * 3600 * 10**9
 
-    def __init__(self, reset_index: int = 0) -> None:
+    def __init__(self, reset_index: int = 0, owner: str = "") -> None:
+        self.owner = owner
         self.grants_cache: GrantsCache = {}
         self._reset_index = reset_index
 
