@@ -3,6 +3,7 @@
 import json
 import uuid
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -16,7 +17,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.history import HistoryEvent
 from raftsim.ops.record_cluster import ScenarioFromLog
-from raftsim.scenario.language.yaml_output import read
+from raftsim.scenario.language.yaml_output import read, write
 from tests.ops.test_record_cluster import PLAN, STARTUP
 from tests.polling import wait_until
 
@@ -54,6 +55,27 @@ def test_request_without_a_step_is_named(status, details, reason) -> None:
     event = HistoryEvent(2.0, history.REQUEST, "n1", f"PUT path=/v1/namespace status={status}", details=details)
     (line,) = ScenarioFromLog(PLAN, [*STARTUP, event]).left_out
     assert reason in line
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        pytest.param([("/v1/acl/bootstrap", {"id": str(uuid.UUID(int=i))}) for i in (1, 2)], id="bootstrap reset"),
+        pytest.param([("/v1/agent/join?address=127.0.0.1:5004", {}), "index=7 voters=id1,id2,id3,id4"], id="join"),
+        pytest.param(["index=7 voters=id1,id2", ("/v1/agent/force-leave?node=n3.global", {})], id="force-leave"),
+    ],
+)
+def test_requests_replay(changes, tmp_path) -> None:
+    events = [
+        HistoryEvent(2.0 + i, history.MEMBERS, "n1", change)
+        if isinstance(change, str)
+        else HistoryEvent(2.0 + i, history.REQUEST, "n1", f"PUT path={change[0]} status=200", details=change[1])
+        for i, change in enumerate(changes)
+    ]
+    recorded = ScenarioFromLog(replace(PLAN, spec=ClusterSpec(acl=True)), [*STARTUP, *events])
+    assert (recorded.action_count, recorded.left_out) == (2, [])
+    (tmp_path / "a.yaml").write_text(write({"name": "a", "cluster": {"acl": True}, "steps": recorded.steps}, ()))
+    assert main(["run", str(tmp_path / "a.yaml"), "-seed=1"]) == 0
 
 
 def test_events_survive_rotation_or_their_loss_is_detected(tmp_path, monkeypatch) -> None:
