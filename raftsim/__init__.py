@@ -1,3 +1,3 @@
 """raftsim: a Raft cluster you can break on purpose."""
 
-__version__ = "0.7.0.dev4"
+__version__ = "0.7.0.dev7"
