@@ -3,6 +3,7 @@
 DIRECTORY/agent.json    the configuration
 DIRECTORY/agent.log     the output from every run
 DIRECTORY/pid           the process ID
+DIRECTORY/removed       exists if a recovery erased the record of the server's removal, until the server starts again
 """
 
 import json
@@ -87,6 +88,11 @@ class ClusterNode:
     def leadership_path(self) -> Path:
         """The file in which a scenario's server records when it could commit. A wipe doesn't remove it."""
         return self.directory / "leadership.bin"
+
+    @property
+    def removal_path(self) -> Path:
+        """The file that marks a stopped server as removed on request, once the log no longer does."""
+        return self.directory / "removed"
 
     @property
     def raft_dir(self) -> Path:
@@ -199,6 +205,7 @@ class ClusterNode:
     def launch(self) -> None:
         """Start the process without waiting for it. The caller must then call `await_ready`."""
         self.await_orphan()
+        self.removal_path.unlink(missing_ok=True)
         log_path = self.log_path
         if log_path.exists() and log_path.stat().st_size > _MAX_LOG_BYTES:
             rotate_log(log_path.parent)

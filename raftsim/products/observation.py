@@ -219,6 +219,7 @@ class LocalProcess:
     api_address: str = ""
     raft_address: str = ""
     lacks_files: bool = False  # it's running without a log or an identity on the disk, as an empty server also does
+    was_removed: bool = False  # it was removed on request before a recovery, and hasn't run since
     # These are only read if there's something to repair.
     is_recovering: bool = False  # `raftsim cluster recover` hasn't finished
     log: LogSummary | None = None

@@ -222,6 +222,8 @@ class Recovery:
         journal = Journal(plan.survivor.name, plan.survivor.history.recoveries, plan.members)
         if earlier:
             journal = Journal(journal.survivor, earlier.recoveries, {**plan.members, **self._wanted(earlier, plan)})
+        for name in self._removed(plan) - plan.members.keys():  # peers.json erases the log's removal records.
+            self._nodes[name].removal_path.touch()
         save_journal(self._cluster.directory, journal)
         self._do(_peers_steps(plan))
         return journal
@@ -252,8 +254,12 @@ class Recovery:
 
     def _wanted(self, journal: Journal, plan: RecoveryPlan) -> dict[str, bool]:
         """Return the journal's members, except those that an operator has removed since the interruption."""
-        removed = {removal.id for removal in plan.survivor.config.removed if removal.cause == REQUESTED}
-        return {name: is_voter for name, is_voter in journal.members.items() if self._ids[name] not in removed}
+        removed = self._removed(plan)
+        return {name: is_voter for name, is_voter in journal.members.items() if name not in removed}
+
+    def _removed(self, plan: RecoveryPlan) -> set[str]:
+        ids = {removal.id for removal in plan.survivor.config.removed if removal.cause == REQUESTED}
+        return {name for name, id in self._ids.items() if id in ids}
 
     def _rejoin_steps(self, members: Mapping[str, bool], votes: Mapping[str, bool], up: set[str]) -> Iterator[Step]:
         for name, is_voter in members.items():

@@ -66,4 +66,5 @@ def local_process(node: ClusterNode, scheme: str, cluster_name: str = "") -> Loc
         api_address=f"{scheme}://{node.plan.http_address}",
         raft_address=node.plan.rpc_address,
         lacks_files=state != DEAD and not node.has_all_files(),
+        was_removed=state == DEAD and node.removal_path.exists(),
     )

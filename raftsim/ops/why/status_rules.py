@@ -61,7 +61,9 @@ def removed_ids(case: Case) -> set[str]:
     logs = [((one["last_log_term"], one["last_log_index"]), one["why"].get("removed", {})) for one in reporting]
     logs += [(process.log.end, process.log.removals) for process in case.processes if process.log and not leader]
     _, removals = max(logs, key=lambda log: log[0], default=(None, {}))
-    return {id for id, cause in removals.items() if cause == REQUESTED}
+    outsiders = (server.process for server in case.cluster.servers if not server.listed)
+    before_recovery = {process.id for process in outsiders if process and process.was_removed}
+    return {id for id, cause in removals.items() if cause == REQUESTED} | before_recovery
 
 
 def mistyped_peers(case: Case) -> list[Server]:

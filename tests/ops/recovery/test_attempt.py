@@ -26,6 +26,7 @@ from raftsim.server.storage.directory_lock import Lock
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.inspection import inspect
+from tests.cli.terminal import run
 from tests.local_cluster import conftest
 from tests.polling import wait_until
 
@@ -307,6 +308,22 @@ def test_second_loss_during_an_interruption_still_restores_every_member(start):
     interrupt(cluster, Action.ADD, "n3")
     cluster.wipe("n1")
     assert recover(cluster).questions == ["n2"]
+
+
+@pytest.mark.integration
+def test_removed_server_is_not_missed_after_a_recovery(start, home):
+    cluster = start(nodes=4)
+    cluster.kill("n4")
+    write(cluster, "later")
+    assert succeeds(cluster, "n1", MEMBERS, {"changes": [{"op": "remove", "id": cluster.nodes["n4"].plan.id}]})
+    write(cluster, "latest")
+    Recovery(lose_two(cluster), Operator()).run()
+    address = f"http://{cluster.nodes['n4'].plan.http_address}"
+    variables = {"NOMAD_ADDR": address, "RAFTSIM_HOME": str(home)}
+    wait_until(lambda: json.loads(run("why", "-json", **variables).out)["Next"] is None)
+
+    cluster.restart("n4")
+    assert not cluster.nodes["n4"].removal_path.exists()
 
 
 @pytest.mark.integration

@@ -48,6 +48,8 @@ def plan_quorum(replicas: Sequence[Replica], kept: History, others: Sequence[His
 def _belongs(replica: Replica, kept: History, others: Sequence[History]) -> bool:
     if kept.member(replica):
         return True
+    if replica.process and replica.process.was_removed:
+        return False
     # A recovery forgets the removals, but the servers that it left behind don't.
     lineage = (kept, *filter(kept.supersedes, others))
     if any(history.log.removals.get(replica.id) == REQUESTED for history in lineage):
