@@ -96,7 +96,9 @@ def test_live_cluster_output_fits_80_columns(tmp_path: Path) -> None:
         faults = ("cluster node kill n2", "cluster node kill n3", "cluster node add")
         for command in ("twin -out=mine.yaml", *faults, "why", "cluster status", "record -o=recorded.yaml"):
             assert_fits(shown(command, tmp_path, NOMAD_ADDR=f"http://{address}"))
-        assert len(shown("cluster status", tmp_path).splitlines()) == 5
+        table, _, verdict = shown("cluster status", tmp_path).partition("\n\n")
+        assert len(table.splitlines()) == 5
+        assert "quorum lost" in verdict
         piped = run("cluster", "status", RAFTSIM_HOME=home, COLUMNS="40").out
         assert [len(line.split()) for line in piped.splitlines()] == [10] * 5
     finally:

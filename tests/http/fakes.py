@@ -6,6 +6,7 @@ from collections.abc import AsyncGenerator, Callable, Collection, Iterable, Iter
 from dataclasses import dataclass, field
 from typing import Any
 
+from raftsim.base.address_removal import AddressRemoval
 from raftsim.http.server_interface import AclInfo, ApiSettings, OtherRegion
 from raftsim.raft.output import Committed
 from raftsim.server.change_events import Events
@@ -103,6 +104,7 @@ class FakeNode(NodeView):
     opaque_index = 0
     has_standard_machine = False
     check_class_snapshot = None
+    address_removal = AddressRemoval.WORKS
 
     def lookup_on_empty_server(self, _secret_digest: str) -> None:
         return None

@@ -170,7 +170,7 @@ def test_run_stopped_by_until_is_inconclusive(files: Path, capsys: pytest.Captur
     assert files.is_dir()
     assert main(["run", "simulated", "-seed=5", "-until=300ms"]) == 3
     lines = capsys.readouterr().out.splitlines()
-    assert lines[-3] == "STOPPED  scenarios/simulated.yaml:5: the run was stopped after 0.3 s"
+    assert lines[-3] == "STOPPED  scenarios/simulated.yaml:4: the run was stopped after 0.3 s"
     assert ", 0.3 s of virtual time in " in lines[-2]
     assert lines[-1] == "Replay: raftsim run scenarios/simulated.yaml -seed=5 -until=300ms"
     assert main(["run", "simulated", "-seed=5", "-until=1m"]) == 0
