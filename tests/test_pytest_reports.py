@@ -142,12 +142,18 @@ def test_later(): pass
 """
 
 
-@pytest.mark.parametrize("statement", ["sys.exit()", "raise GeneratorExit"])
-def test_error_while_describing_a_failure_does_not_end_the_run(pytester, statement):
+@pytest.mark.parametrize(
+    ("statement", "message"),
+    [
+        ("sys.exit()", "A second run with this seed ended differently"),
+        ("raise GeneratorExit", "Can't get the state of the servers"),
+    ],
+)
+def test_error_while_describing_a_failure_does_not_end_the_run(pytester, statement, message):
     pytester.makepyfile(FAILING_RERUN % statement)
     result = run_with_plugins(pytester, PLUGIN)
     result.assert_outcomes(failed=1, passed=1)
-    assert "Can't get the state of the servers" in result.stdout.str()
+    assert message in result.stdout.str()
 
 
 def test_failed_import_of_the_simulator_only_fails_its_tests(pytester):

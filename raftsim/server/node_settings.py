@@ -15,7 +15,7 @@ class NodeSettings:
     leader_setup_s: float = 0.0  # the time that this always takes
     member_wait_s: float = 0.0  # the time that it takes if a member doesn't respond
     # These two model how products handle removals.
-    address_removal: int = AddressRemoval.WORKS  # a plain number on live servers, which read it from JSON
+    address_removal: int = AddressRemoval.WORKS.value  # a plain number, because settings go to other processes
     reconcile_interval_s: float = 0.0  # how often a leader re-adds removed servers that are running, or 0 for never
     apply_batch_entries: int = 1000  # entries applied per turn, so that a long log doesn't block the server
     snapshot_threshold_entries: int = 8192  # number of applied entries that triggers a snapshot

@@ -17,6 +17,7 @@ ALLOWED = {
     "agent/main.py": ({"tempfile"}, "creates the temporary data directory for -dev"),
     "agent/output_files.py": ({"exists", "mkdir", "open", "os.replace"}, "writes the log file, which is only output"),
     "agent/pickled_factory.py": ({"isfile", "read_bytes"}, "finds the Python files that a replay must import"),
+    "agent/verdict_process.py": ({"FileIO"}, "reads a pipe from a child process"),
 }
 STORAGE = ("data_dir.py", "identity.py", "inspection.py", "quorum_recovery.py")
 

@@ -79,9 +79,9 @@ def test_heal_restores_the_flipped_bit(cluster_dir: Path) -> None:
 
 @pytest.mark.usefixtures("cluster_dir")
 def test_logged_faults_become_the_same_steps(commit: Path) -> None:
-    """The other steps depend on the servers' logs, which aren't stored."""
+    """The other steps depend on the servers' logs, which aren't stored, so the recording is incomplete."""
     verbs = {"link", "heal", "partition", "disk", "clock", "slow"}
-    scenarios = (commit / "faults/recorded.yaml").read_text(), raftsim("record", "-name=stored")
+    scenarios = (commit / "faults/recorded.yaml").read_text(), raftsim("record", "-name=stored", code=1)
     stored, found = ([step for step in parse_yaml(text)["steps"] if verbs & step.keys()] for text in scenarios)
     assert {verb for step in stored for verb in step} == verbs
     assert found == stored

@@ -3,7 +3,8 @@
 import time
 from contextlib import closing
 from pathlib import Path
-from unittest.mock import Mock
+from threading import Condition
+from unittest.mock import ANY, Mock
 
 import pytest
 
@@ -57,8 +58,10 @@ async def test_sync_is_stretched_to_its_minimum_duration(monkeypatch, took_s, de
     monkeypatch.setattr(disk_faults, "time", clock)
     faults = Faults()
     faults.change({"disk": {"sync": {"uniform": [0.75, 0.75]}, **fields}})
-    faults.disk.wrap(directory).open("a").sync()
-    clock.sleep.assert_called_once_with(delay_s)
+    file, wait_for = faults.disk.wrap(directory).open("a"), Mock()
+    monkeypatch.setattr(Condition, "wait_for", wait_for)
+    file.sync()
+    wait_for.assert_called_once_with(ANY, delay_s)
     assert faults.report()["disk"] == effects
 
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 globalThis.matchMedia = () => ({ addEventListener() {} });
-globalThis.document = { body: { hasAttribute: () => false } };
+globalThis.document = { ...globalThis.document, body: { hasAttribute: () => false } };
 globalThis.getComputedStyle = () => ({ getPropertyValue: () => "" });
 const { drawClients } = await import("../../raftsim/web/static/drawing/clients.js");
 

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as settle } from "node:timers/promises";
 
-Object.assign(globalThis, { document: { documentElement: { dataset: {} } }, location: { search: "?live", hash: "" } });
+globalThis.document = { ...globalThis.document, documentElement: { dataset: {} } }; // The test files share a process.
+globalThis.location = { search: "?live", hash: "" };
 const { followVerdict } = await import("../../raftsim/web/static/run/live_verdict.js");
 const { shownStatus } = await import("../../raftsim/web/static/panels/shown_status.js");
 const { runNextStep } = await import("../../raftsim/web/static/actions/next_step.js");

@@ -142,7 +142,7 @@ class ScenarioCluster:
             self.node_settings,
             leader_setup_s=product.leader_setup_s,
             member_wait_s=product.member_wait_s,
-            address_removal=removals.address_removal,
+            address_removal=removals.address_removal.value,
             reconcile_interval_s=removals.reconcile_interval_s,
         )
         return replace(self, settings=settings, node_settings=node_settings)

@@ -102,7 +102,7 @@ def test_late_responses_need_the_followers_own_status(min_ms, p99_ms, is_suspect
     seen = replace(observation_of("http://n1", status), at_s=0.5)
     diagnosis = diagnose(Survey(product="raftsim", rounds=(Round(observations=(seen,)),)))
     assert (diagnosis.health, diagnosis.tolerance) == ((Health.UNKNOWN, None) if is_suspect else (Health.HEALTHY, 1))
-    assert model_of(json.dumps(status)).assumed_up == (("n2",) if is_suspect else ())
+    assert model_of(json.dumps(status)).assumed_up == ("n2", "n3")  # A saved status has no evidence of a commit.
 
 
 def test_slow_leaders_saved_status_leaves_the_followers_unknown():
