@@ -27,6 +27,7 @@ from raftsim.testing import VacuousTestWarning, clusters, simulate
 from raftsim.testing.failure_report import last_events, recorded
 from raftsim.trace.file import TraceReader
 from raftsim.trace.timeline.read_faults import Faults
+from tests.depth import scaled
 from tests.docs.tables import REFERENCE
 
 PUT = "PUT /v1/var/a"
@@ -82,7 +83,7 @@ def test_program_in_virtual_time():
     simulate(program)
 
 
-@settings(max_examples=2)
+@settings(max_examples=scaled(2))
 @given(clusters())
 def test_property_test(cluster):
     with cluster:
