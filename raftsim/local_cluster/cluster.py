@@ -2,7 +2,7 @@
 
     DIRECTORY/cluster.json      the cluster's plan (see cluster_spec.py)
     DIRECTORY/owner             the process that the nodes are tied to, if any
-    DIRECTORY/lock              held while a process starts or stops nodes
+    DIRECTORY/incomplete        exists in place of the plan while the cluster is being created or deleted
     DIRECTORY/doings.jsonl      the action log (see action_log.py)
     DIRECTORY/recovery.*        a recovery's lock and journal (see recovery.py)
     DIRECTORY/tls/              certificates, if TLS is enabled
@@ -12,7 +12,8 @@
     DIRECTORY/requests/NODE     asks the owner to restart a node, since only the owner's children exit with it
     DIRECTORY/NODE/             see local_node.py
 
-All state lives in these files, so any process can open the directory and act on the nodes.
+All state lives in these files, so any process can open the directory and act on the nodes. Changes hold the
+directory's lock (see cluster_lock.py).
 """
 
 import os
@@ -36,7 +37,17 @@ from raftsim.base import system
 from raftsim.base.mount_points import remove_directory
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.certificates import Certificates
-from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, has_plan, load_plan, make_plan
+from raftsim.local_cluster.cluster_lock import cluster_lock
+from raftsim.local_cluster.cluster_spec import (
+    INCOMPLETE,
+    ClusterSpec,
+    NodePlan,
+    Plan,
+    has_plan,
+    load_plan,
+    make_plan,
+    mark_incomplete,
+)
 from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
 from raftsim.local_cluster.errors import ClusterError, NoCluster
@@ -55,7 +66,7 @@ from raftsim.local_cluster.node_faults import (
     store_faults,
 )
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
-from raftsim.local_cluster.state_dir import state_dir_hint, unwritable
+from raftsim.local_cluster.state_dir import state_dir_hint
 from raftsim.machine.acl_records import digest
 
 if TYPE_CHECKING:  # Only an adapter imports this class, whose relays need asyncio.
@@ -119,53 +130,57 @@ class LocalCluster:
         adapter_of: AdapterLookup | None = None,
     ) -> LocalCluster:
         """Create a cluster in `directory` without starting it. If `tied` is set, its nodes exit with this process."""
-        if system.IS_WINDOWS:
-            raise ClusterError(system.NO_SERVERS)
-        data = Path(spec.data_dir or directory)
-        if _NOT_UTF_8.search(str(data)):  # the path is written to configuration files, which must be UTF-8
-            raise ClusterError(f"the path {data} isn't valid UTF-8{state_dir_hint(data)}")
-        try:
-            directory.mkdir(mode=0o700, parents=True)
-        except FileExistsError:
-            raise ClusterError(f"{directory} already exists") from None
-        except OSError as error:
-            raise ClusterError(unwritable(directory, error)) from None
-        try:
-            adapter = _adapter(spec, adapter_of)
-            plan = make_plan(spec, directory, ids_are_names=adapter is not None and adapter.ids_are_names)
-            cluster = cls(directory, plan, tied=tied, make_node=make_node, adapter_of=adapter_of)
-            if cluster._certificates is not None:
-                cluster._certificates.create()
-            if spec.acl:
-                write_secret(directory / TOKEN, secrets.token_urlsafe())
-            write_secret(directory / GOSSIP_KEY, new_gossip_key())
-            for node in cluster.nodes.values():
-                cluster._write_config(node)
-                node.starts_new_cluster = spec.nodes == 1
-                node.faults_path.unlink(missing_ok=True)  # may be left over from an earlier cluster in this directory
-            if tied:
-                (directory / "owner").write_text(f"{ProcessId.of(os.getpid())}\n")
-            plan.save(directory)
-        except BaseException as error:
-            shutil.rmtree(directory, ignore_errors=True)
-            if isinstance(error, OSError):
-                raise ClusterError(f"{error.filename or directory}: {error.strerror}") from None
-            raise
+        with cluster_lock(directory, makes_directory=True):
+            if any(directory.iterdir()):
+                raise ClusterError(f"{directory} already exists")
+            try:
+                data = Path(spec.data_dir or directory)
+                if _NOT_UTF_8.search(str(data)):  # the path is written to configuration files, which must be UTF-8
+                    raise ClusterError(f"the path {data} isn't valid UTF-8{state_dir_hint(data)}")
+                (directory / INCOMPLETE).touch()
+                adapter = _adapter(spec, adapter_of)
+                plan = make_plan(spec, directory, ids_are_names=adapter is not None and adapter.ids_are_names)
+                cluster = cls(directory, plan, tied=tied, make_node=make_node, adapter_of=adapter_of)
+                cluster._write_first_files()
+                plan.save(directory)
+                (directory / INCOMPLETE).unlink()
+            except BaseException as error:
+                shutil.rmtree(directory, ignore_errors=True)
+                if isinstance(error, OSError):
+                    raise ClusterError(f"{error.filename or directory}: {error.strerror}") from None
+                raise
         return cluster
+
+    def _write_first_files(self) -> None:
+        spec = self.plan.spec
+        if self._certificates is not None:
+            self._certificates.create()
+        if spec.acl:
+            write_secret(self.directory / TOKEN, secrets.token_urlsafe())
+        write_secret(self.directory / GOSSIP_KEY, new_gossip_key())
+        for node in self.nodes.values():
+            self._write_config(node)
+            node.starts_new_cluster = spec.nodes == 1
+            node.faults_path.unlink(missing_ok=True)  # may be left over from an earlier cluster in this directory
+        if self.is_tied:
+            (self.directory / "owner").write_text(f"{ProcessId.of(os.getpid())}\n")
 
     @classmethod
     def open(cls, directory: Path, *, adapter_of: AdapterLookup | None = None) -> LocalCluster:
         """Open the cluster in `directory`, whether or not it's running."""
+        if not has_plan(directory) and directory.is_dir():
+            with cluster_lock(directory):  # Another command may be creating or deleting it.
+                pass
         return cls(directory, load_plan(directory), tied=False, adapter_of=adapter_of)
 
     def adopt(self, plan: Plan) -> None:
-        """Switch to a plan in which another process has added or moved nodes. Other threads may be using `nodes`."""
-        self.plan = plan
+        """Switch to a plan in which nodes were added, moved, or deleted. Other threads may be using `nodes`."""
+        nodes = {}
         for node_plan in plan.nodes:
-            if node_plan.name in self.nodes:
-                self.nodes[node_plan.name].plan = node_plan
-            else:
-                self.nodes = {**self.nodes, node_plan.name: self._make_node(node_plan, self.directory / node_plan.name)}
+            name = node_plan.name
+            nodes[name] = self.nodes.get(name) or self._make_node(node_plan, self.directory / name)
+            nodes[name].plan = node_plan
+        self.plan, self.nodes = plan, nodes
 
     def owner(self) -> ProcessId | None:
         """Return the process that the nodes are tied to, if it's running and isn't the current process."""
@@ -225,11 +240,13 @@ class LocalCluster:
 
     def destroy(self) -> None:
         """Stop all nodes and remove the cluster's directory. A user-specified data directory is kept."""
-        self.stop()
-        # Deleting a request would tell its sender that it was handled, so cancel them all in one step first.
-        with suppress(OSError):
-            (self.directory / _REQUESTS).rename(self.directory / f"{_REQUESTS}.cancelled")
-        remove_directory(self.directory)
+        with self.locked():
+            self.stop()
+            # Deleting a request would tell its sender that it was handled, so cancel them all in one step first.
+            with suppress(OSError):
+                (self.directory / _REQUESTS).rename(self.directory / f"{_REQUESTS}.cancelled")
+            mark_incomplete(self.directory)
+            remove_directory(self.directory)
 
     def kill(self, selector: str) -> str:
         """Kill a node's process. Like the other single-node actions, this returns the node's name."""
@@ -240,8 +257,8 @@ class LocalCluster:
 
     def stop_node(self, selector: str) -> str:
         """Stop one node with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""
-        node = self.select(selector)
         with self.locked():
+            node = self.select(selector)
             self._stop([node])
         return self._log_node_action(action_log.STOP, node)
 
@@ -253,8 +270,8 @@ class LocalCluster:
         `prepare` is called after the node's files are written but before it starts. `raft_protocol` is the cluster's
         by default.
         """
-        added = self.register(name, prepare, raft_protocol)
         with self.locked():
+            added = self.register(name, prepare, raft_protocol)
             if isolated := [self.nodes[name] for name in self.isolated()]:
                 self._disconnect(self.nodes[added.name], isolated)
             self._start([self.nodes[added.name]])
@@ -266,9 +283,9 @@ class LocalCluster:
     ) -> NodePlan:
         """Choose a new node's ID and ports and write its files, without starting it. Then call `prepare`."""
         self._require_unowned()
-        if not any(status.raft for status in self.status()):
-            raise ClusterError("can't add a server: no server is responding")
         with self.locked():
+            if not any(status.raft for status in self.status()):
+                raise ClusterError("can't add a server: no server is responding")
             self.plan = load_plan(self.directory).with_added_node(
                 self.directory, name, raft_protocol, ids_are_names=self._ids_are_names
             )
@@ -289,8 +306,8 @@ class LocalCluster:
     def readdress(self, selector: str, rpc_port: int = 0) -> NodePlan:
         """Restart a node on a different RPC port, keeping its data. Pass 0 to use any free port."""
         self._require_unowned()
-        node = self.select(selector)
         with self.locked():
+            node = self.select(selector)
             self.plan = load_plan(self.directory).with_new_rpc_port(node.plan.name, rpc_port)
             self._stop([node])
             try:
@@ -304,19 +321,21 @@ class LocalCluster:
 
     def wipe(self, selector: str) -> str:
         """Kill a node and delete its Raft state. The node stays down until it's restarted."""
-        node = self.select(selector)
-        node.kill()
-        node.wipe()
-        store_faults(node, {"disk": {}})  # The new disk is healthy.
+        with self.locked():
+            node = self.select(selector)
+            node.kill()
+            node.wipe()
+            store_faults(node, {"disk": {}})  # The new disk is healthy.
         return self._log_node_action(action_log.WIPE, node)
 
     def restart(self, selector: str) -> str:
         """Restart a node with its existing data, or start it if it's down."""
-        node = self.select(selector)
         if self.owner():
-            self._ask_owner_to_restart(node)  # the owner logs the action
+            node = self.select(selector)
+            self._ask_owner_to_restart(node)  # the owner takes the lock, and logs the action
             return node.plan.name
         with self.locked():
+            node = self.select(selector)
             self._stop([node])
             self._start([node])
         return self._log_node_action(action_log.RESTART, node)
@@ -341,10 +360,10 @@ class LocalCluster:
 
     def isolate(self, selector: str) -> str:
         """Isolate a node from all other nodes, even later ones, until `heal` is called. Clients can still reach it."""
-        node = self.select(selector)
         with self.locked():
+            node = self.select(selector)
             self._disconnect(node, [other for other in self.nodes.values() if other is not node])
-        action_log.note_isolation(self.directory, node.plan.name)
+            action_log.note_isolation(self.directory, node.plan.name)
         return node.plan.name
 
     def isolated(self) -> list[str]:
@@ -577,9 +596,13 @@ class LocalCluster:
 
     @contextmanager
     def locked(self) -> Iterator[None]:
-        """Keep other processes from starting or stopping nodes, or injecting faults. This isn't reentrant."""
-        with (self.directory / "lock").open("w") as file:
-            system.fcntl.flock(file, system.fcntl.LOCK_EX)
+        """Keep other threads and processes from changing the cluster, and adopt the changes that they've made.
+
+        This can be nested. Don't ask the cluster's owner to restart a node meanwhile, because it needs the lock.
+        """
+        with cluster_lock(self.directory) as is_outermost:
+            if is_outermost and not self.is_tied and (plan := load_plan(self.directory)) != self.plan:
+                self.adopt(plan)
             yield
 
 

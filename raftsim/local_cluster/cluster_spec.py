@@ -5,6 +5,7 @@ import os
 import secrets
 import uuid
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -17,7 +18,8 @@ from raftsim.agent.free_ports import free_ports
 from raftsim.agent.server_files import NODE_ID, read_node_id
 from raftsim.base.input.nesting import load_json
 from raftsim.base.input.size import read_file
-from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.atomic_files import write_atomically
+from raftsim.local_cluster.errors import ClusterError, NoCluster
 from raftsim.network.addresses import HTTP_PORT, LOOPBACK, MAX_PORT, RPC_PORT, join_address
 from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
@@ -28,6 +30,7 @@ PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
 MACHINE = "raftsim.machine"  # the agent configuration key for the state machine
 BACKEND_HOST = "127.0.0.2"  # the address on which another product's server listens for peers (see relay.py)
 _FILE = "cluster.json"
+INCOMPLETE = "incomplete"  # marks a directory without a plan as unwanted, unlike one that has lost its plan
 _DEFAULTS = Settings()
 
 
@@ -155,9 +158,7 @@ class Plan:
         return replace(self, nodes=tuple(nodes))
 
     def save(self, directory: Path) -> None:
-        temp_path = directory / f"{_FILE}.tmp"
-        temp_path.write_text(json.dumps(asdict(self), indent=2) + "\n")
-        temp_path.replace(directory / _FILE)
+        write_atomically(directory / _FILE, json.dumps(asdict(self), indent=2) + "\n", is_durable=True)
 
 
 def with_dotted_keys(config: dict[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:
@@ -214,6 +215,20 @@ def has_plan(directory: Path) -> bool:
     return (directory / _FILE).exists()
 
 
+def is_incomplete(directory: Path) -> bool:
+    """Return whether a command has begun to create or delete the cluster, and hasn't finished."""
+    with suppress(OSError):
+        names = os.listdir(directory)
+        return _FILE not in names and (not names or INCOMPLETE in names)
+    return False
+
+
+def mark_incomplete(directory: Path) -> None:
+    """Decide the cluster's deletion in one step, which needs no free space."""
+    with suppress(OSError):  # A cluster can also be deleted if its plan is missing.
+        (directory / _FILE).replace(directory / INCOMPLETE)
+
+
 def load_plan(directory: Path) -> Plan:
     """Load the plan from `directory`. Raises ClusterError if it's missing or corrupt."""
     path = directory / _FILE
@@ -224,6 +239,11 @@ def load_plan(directory: Path) -> Plan:
         nodes = tuple(NodePlan(**node) for node in document["nodes"])
         return Plan(ClusterSpec(**spec), nodes, document.get("cluster_id", ""))
     except OSError as error:
+        if is_incomplete(directory):
+            raise NoCluster(
+                f"cluster {directory.name} is incomplete, because a command didn't finish creating or deleting it. "
+                f"To create it, run 'raftsim cluster start -name={directory.name}'"
+            ) from None
         raise ClusterError(f"{path}: {error.strerror}{advice if directory.is_dir() else ''}") from None
     except (ValueError, TypeError, KeyError, AttributeError) as error:
         raise ClusterError(f"{path}: corrupt file: {error}{advice}") from None

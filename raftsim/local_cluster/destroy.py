@@ -4,15 +4,16 @@ import os
 import signal
 import time
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from raftsim.agent.process import DEAD, ProcessId
 from raftsim.base import system
-from raftsim.base.mount_points import remove_directory
+from raftsim.base.mount_points import LOST_AND_FOUND, remove_directory
 from raftsim.local_cluster.cluster import STOP_TIMEOUT_S, require_unowned
-from raftsim.local_cluster.cluster_spec import load_plan
-from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.cluster_lock import cluster_lock
+from raftsim.local_cluster.cluster_spec import INCOMPLETE, load_plan, mark_incomplete
+from raftsim.local_cluster.errors import ClusterError, NoCluster
 from raftsim.local_cluster.local_node import KILL_WAIT_S, LOG, launched_agents, read_process, uses_config
 
 
@@ -21,22 +22,46 @@ def destroy_cluster(directory: Path) -> Path | None:
 
     Raises ClusterError if a running demo or drill owns the cluster, or if a file can't be deleted.
     """
-    require_unowned(directory)
-    _stop(servers_of(directory))
-    try:
+    _make_accessible(directory)
+    with ExitStack() as stack:
+        with suppress(NoCluster):  # Servers keep running after their directory is deleted.
+            stack.enter_context(cluster_lock(directory))
+        require_unowned(directory)
         if directory.is_symlink():  # Its target may hold unrelated files.
-            target = directory.resolve()
-            directory.unlink()
+            _stop(servers_of(directory))
+            with _deleting(directory):
+                target = directory.resolve()
+                directory.unlink()
             return target
+        data_dir = empty_cluster(directory)
+        with _deleting(directory):
+            if not any(directory.iterdir()):
+                remove_directory(directory)
+        return data_dir
+
+
+def empty_cluster(directory: Path) -> Path | None:
+    """Like `destroy_cluster`, but keep the directory itself, whose lock the caller holds."""
+    _stop(servers_of(directory))
+    data_dirs = []
+    with _deleting(directory):
         data_dirs = _user_data_dirs(directory)
+        # The user's other files in -data-dir stay too, unless it's the cluster's own directory.
+        roots = {path.parent.resolve() for path in data_dirs} - {directory.resolve()}
+        kept = [*roots, *(path.resolve() for path in data_dirs)]
+        mark_incomplete(directory)
+        for entry in sorted(directory.iterdir(), key=lambda entry: entry.name == INCOMPLETE):  # The mark goes last.
+            _remove(entry, kept)
+    return data_dirs[0].parent if data_dirs else None
+
+
+@contextmanager
+def _deleting(directory: Path) -> Iterator[None]:
+    try:
         with suppress(FileNotFoundError):
-            # The user's other files in -data-dir stay too, unless it's the cluster's own directory.
-            roots = {path.parent.resolve() for path in data_dirs} - {directory.resolve()}
-            _remove(directory, [*roots, *(path.resolve() for path in data_dirs)])
+            yield
     except OSError as error:
         raise ClusterError(f"can't delete {error.filename or directory}: {error.strerror}") from None
-    _stop(servers_of(directory))  # A concurrent `cluster start` may have launched more.
-    return data_dirs[0].parent if data_dirs else None
 
 
 def servers_of(directory: Path) -> list[ProcessId]:
@@ -96,18 +121,20 @@ def _make_accessible(directory: Path) -> None:
             directory.chmod(0o700)
 
 
-def _remove(directory: Path, kept: list[Path]) -> None:
-    """Remove a directory, except for any `kept` directories inside it."""
-    for path in _directories(directory, kept):
+def _remove(entry: Path, kept: list[Path]) -> None:
+    """Remove a file or a directory, except for any `kept` directories inside it."""
+    if entry.is_symlink() or not entry.is_dir():
+        entry.unlink()
+        return
+    if entry.name == LOST_AND_FOUND:
+        return
+    for path in _directories(entry, kept):
         _make_accessible(path)
-    if not any(path.is_relative_to(directory.resolve()) for path in kept):
-        remove_directory(directory)
-    elif directory.resolve() not in kept:
-        for entry in list(directory.iterdir()):
-            if entry.is_dir() and not entry.is_symlink():
-                _remove(entry, kept)
-            else:
-                entry.unlink()
+    if not any(path.is_relative_to(entry.resolve()) for path in kept):
+        remove_directory(entry)
+    elif entry.resolve() not in kept:
+        for child in list(entry.iterdir()):
+            _remove(child, kept)
 
 
 def _directories(directory: Path, kept: list[Path]) -> Iterator[Path]:

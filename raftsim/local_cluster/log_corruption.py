@@ -8,7 +8,8 @@ import json
 from pathlib import Path
 from typing import Final
 
-from raftsim.local_cluster.local_node import ClusterNode, read_object, write_atomically
+from raftsim.local_cluster.atomic_files import write_atomically
+from raftsim.local_cluster.local_node import ClusterNode, read_object
 from raftsim.server.storage.layout import WAL
 
 _CONTEXT_BYTES: Final = 32

@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.base import system
+from raftsim.local_cluster.atomic_files import write_atomically
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import (
@@ -20,7 +21,6 @@ from raftsim.local_cluster.local_node import (
     blocked_peers,
     faults_file_of,
     read_object,
-    write_atomically,
 )
 from raftsim.network.interception_files import InterceptionFiles
 

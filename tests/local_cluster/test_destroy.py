@@ -28,7 +28,7 @@ def destroy(name="default"):
 
 def test_empty_directory_from_an_interrupted_creation():
     cluster_dir("default").mkdir(parents=True)
-    assert "raftsim cluster destroy -name=default" in run("cluster", "start").err
+    assert "raftsim cluster start -name=default" in run("cluster", "status").err
     destroy()
     assert not cluster_dir("default").exists()
 

@@ -6,7 +6,7 @@ import secrets
 from collections import Counter
 from dataclasses import dataclass, field
 
-from raftsim.local_cluster.local_node import write_atomically
+from raftsim.local_cluster.atomic_files import write_atomically
 
 # Seeds below this are left to the tests, so a search never repeats one that the code has been fixed for.
 _FIRST_FRESH_SEED = 10**6

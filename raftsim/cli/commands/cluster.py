@@ -23,6 +23,7 @@ from raftsim.cli.printing.results import INDENT
 from raftsim.cli.printing.tables import escaped, show_json
 from raftsim.cli.printing.terminal import is_terminal, role_style, show
 from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_lock import on_wait
 from raftsim.local_cluster.destroy import destroy_cluster, servers_of
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.faults_in_effect import faults_in_effect
@@ -48,8 +49,12 @@ class ClusterGroup(GoGroup):
     """A command group that reports a ClusterError from any of its subcommands as a Failure."""
 
     def invoke(self, ctx: click.Context) -> Any:
-        with failing(ClusterError):
+        with failing(ClusterError), on_wait.set(_show_wait):
             return super().invoke(ctx)
+
+
+def _show_wait(name: str) -> None:
+    show(f"Waiting for another command to finish with cluster {name}", stream=sys.stderr)
 
 
 @click.group(

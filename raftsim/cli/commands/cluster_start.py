@@ -1,6 +1,7 @@
 """`raftsim cluster start`: creates a local cluster, or starts the servers that are down."""
 
 import sys
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +21,9 @@ from raftsim.cli.printing.results import command_line, suggestion
 from raftsim.cli.printing.tables import show_hint
 from raftsim.cli.printing.terminal import Style, is_terminal, show, styled
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.cluster_lock import cluster_lock
+from raftsim.local_cluster.cluster_spec import ClusterSpec, is_incomplete
+from raftsim.local_cluster.destroy import empty_cluster
 from raftsim.local_cluster.live_view import link_live_view
 from raftsim.local_cluster.replaced_servers import replaced_servers
 from raftsim.local_cluster.select_cluster import Purpose, select_name
@@ -75,20 +78,25 @@ def start(*, name: str | None, **settings: Any) -> None:
     if "machine" in settings:
         settings["config"] = custom_machine_settings(settings.pop("machine"))
     selected = select_name(name or None, ADDRESS_VARIABLES, Purpose.CREATE if settings else Purpose.START)
-    local, is_new = _open_or_create(cluster_dir(selected), settings)
-    try:
-        if not local.owner():
-            local.keep()
-        is_first = is_new and len(cluster_names()) == 1  # There's no local cluster to mistake it for.
-        show_selection(local.directory, checks_address=not (name or is_first), is_starting=True)
-        if local.owner() and DEFAULT_NAME not in cluster_names():
-            advise("For a cluster that keeps its data, run", "raftsim cluster start -http-port=0 -rpc-port=0")
-        warn_of_unfinished_recovery(local)
-        started = _start_servers(local)
-    except BaseException:
-        if is_new:
-            local.destroy()
-        raise
+    directory = cluster_dir(selected)
+    with ExitStack() as lock:
+        lock.enter_context(cluster_lock(directory, makes_directory=True))
+        local, is_new = _open_or_create(directory, settings)
+        try:
+            if local.owner():
+                lock.close()  # The owner starts the servers.
+            else:
+                local.keep()
+            is_first = is_new and len(cluster_names()) == 1  # There's no local cluster to mistake it for.
+            show_selection(local.directory, checks_address=not (name or is_first), is_starting=True)
+            if local.owner() and DEFAULT_NAME not in cluster_names():
+                advise("For a cluster that keeps its data, run", "raftsim cluster start -http-port=0 -rpc-port=0")
+            warn_of_unfinished_recovery(local)
+            started = _start_servers(local)
+        except BaseException:
+            if is_new:
+                local.destroy()
+            raise
     show(f"==> Cluster {selected}: {_start_summary(local, len(started))}, state in {local.directory}")
     for node in local.plan.nodes:
         print(f"    {node.name:<3} http {node.http_address}  rpc {node.rpc_address}")
@@ -114,7 +122,8 @@ def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalClu
 
     Raises Failure if the cluster already exists with different options.
     """
-    if not directory.exists():
+    if is_incomplete(directory):
+        empty_cluster(directory)
         local = LocalCluster.create(directory, ClusterSpec(**settings, faults=True))
         link_live_view(directory)
         return local, True

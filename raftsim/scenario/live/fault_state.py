@@ -10,9 +10,10 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from raftsim.agent.process import DEAD, RUNNING
+from raftsim.local_cluster.atomic_files import write_atomically
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.local_node import ClusterNode, write_atomically
+from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.node_faults import EXIT_TIMEOUT_S, Sections, interceptions_in, send_faults, store_faults
 from raftsim.network.leadership_log import write_stalls
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel

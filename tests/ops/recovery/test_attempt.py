@@ -339,7 +339,8 @@ def test_removal_during_an_interruption_is_respected(start):
 def test_quorum_of_members_that_are_not_local_servers(start):
     cluster = start()
     cluster.kill("n1")
-    only_first = LocalCluster(cluster.directory, replace(cluster.plan, nodes=cluster.plan.nodes[:1]), tied=False)
+    replace(cluster.plan, nodes=cluster.plan.nodes[:1]).save(cluster.directory)
+    only_first = LocalCluster.open(cluster.directory)
     try:
         result = Recovery(only_first, Operator()).run()
     finally:
