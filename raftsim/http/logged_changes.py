@@ -6,6 +6,7 @@ Only the listed fields and parameters are logged, which keeps secrets out of the
 import base64
 import hashlib
 import json
+import time
 from collections.abc import AsyncIterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -13,15 +14,17 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import parse_qsl, unquote, urlencode
 
-from raftsim.base.log_markers import IN_ACTION_LOG
+from raftsim.base.log_markers import CLOCK_JUMP, IN_ACTION_LOG
 
 if TYPE_CHECKING:
     from raftsim.http.request_response import Upload
 
 MAX_DETAILS_BYTES: Final = 16 << 10
 SNAPSHOT: Final = "/v1/operator/snapshot"
+ONE_TIME: Final = "/v1/acl/token/onetime"
+EXCHANGE: Final = "/v1/acl/token/onetime/exchange"
 _WRITES: Final = frozenset({"PUT", "POST", "DELETE"})
-_PARAMETERS: Final = ("address", "force", "full", "id", "node", "prune", "publish_time")
+_PARAMETERS: Final = ("address", "force", "full", "id", "min_index", "node", "prune", "publish_time")
 
 
 class Replay(Enum):
@@ -31,8 +34,8 @@ class Replay(Enum):
     LOCAL_REQUEST = auto()  # an `operator` step that's sent to the same server
     RAFT = auto()  # a transfer, or the membership change that the servers logged
     RESTORE = auto()
-    FAULT = auto()  # the action log's step, which only exists if raftsim sent the request
-    IMPOSSIBLE = auto()
+    ONE_TIME = auto()  # an `operator` step with the scenario's own secret for the same token
+    FAULT = auto()  # fault steps, unless the action log already has them
 
 
 class Rule(NamedTuple):
@@ -53,9 +56,9 @@ RULES: Final = {  # by route; as in routes.py, a path with a trailing slash matc
     "/v1/acl/role/": _ROLE,
     "/v1/acl/token": _TOKEN,
     "/v1/acl/token/": _TOKEN,
-    # These act on the caller's secret.
-    "/v1/acl/token/onetime": Rule(Replay.IMPOSSIBLE),
-    "/v1/acl/token/onetime/exchange": Rule(Replay.IMPOSSIBLE),
+    # A one-time secret is identified by the token that it stands for.
+    ONE_TIME: Rule(Replay.ONE_TIME, created="OneTimeToken.AccessorID"),
+    EXCHANGE: Rule(Replay.ONE_TIME, created="Token.AccessorID"),
     "/v1/agent/force-leave": Rule(Replay.LOCAL_REQUEST),
     "/v1/agent/join": Rule(Replay.LOCAL_REQUEST),
     "/v1/namespace": _NAMESPACE,
@@ -76,8 +79,8 @@ RULES: Final = {  # by route; as in routes.py, a path with a trailing slash matc
     "/v1/raftsim/compaction": Rule(
         Replay.LOCAL_REQUEST, "snapshot_threshold_entries snapshot_threshold_bytes trailing_entries trailing_bytes"
     ),
-    "/v1/raftsim/fault": Rule(Replay.FAULT),
-    "/v1/raftsim/fault/link": Rule(Replay.FAULT),
+    "/v1/raftsim/fault": Rule(Replay.FAULT, "links holds release disk clock apply_s"),
+    "/v1/raftsim/fault/link": Rule(Replay.FAULT, "block"),
     "/v1/raftsim/members": Rule(Replay.RAFT),
 }
 _SUBTREES: Final = tuple(route for route in RULES if route.endswith("/"))
@@ -143,6 +146,10 @@ class Change:
             effect["send"] = {names[key.lower()]: value for key, value in body.items() if key.lower() in names}
         if rule.created and (created := _at(response, rule.created)):
             effect["id"] = created
+        if rule.replay is Replay.FAULT:
+            effect["now_s"] = time.monotonic()  # The body's times are readings of this clock.
+        if CLOCK_JUMP in headers:
+            effect["jump_s"] = float(headers[CLOCK_JUMP])
         return effect
 
 

@@ -1,24 +1,25 @@
 """Convert a local cluster's action log and server logs into a scenario, for `raftsim record`."""
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from copy import deepcopy
+from functools import partial
 from typing import Any, Final
 
 from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
-from raftsim.faults.table import Repair
-from raftsim.http.logged_changes import route_of
+from raftsim.http.logged_changes import RULES, Replay, route_of
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster_spec import Plan
 from raftsim.local_cluster.history import HistoryEvent, Membership
+from raftsim.ops.record_faults import Holds, ServerFaults, inexpressible_parts, is_in_range, repair_of
+from raftsim.ops.record_links import LinkFaultsByServer, steps_between
 from raftsim.ops.record_requests import InexpressibleRequest, RequestSteps
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps
 from raftsim.scenario.interactive.user_steps import FINAL_WAIT
-from raftsim.scenario.language.write_faults import repair_step
-from raftsim.scenario.language.yaml_output import Step
+from raftsim.scenario.language.yaml_output import Step, flow
 
 _ENDS_LEADERSHIP: Final = (
     *(name for name, kind in STEP_FAULTS.items() if kind.interrupts_service),
@@ -44,6 +45,8 @@ class ScenarioFromLog(RecordedSteps):
         self.left_out: list[str] = []
         self._names = {identifier: node.name for node in plan.nodes for identifier in (node.id, node.rpc_address)}
         self._requests = RequestSteps(plan, events)
+        servers = {node.id: node.name for node in plan.nodes}
+        self._links, self._server_faults, self._holds = LinkFaultsByServer(servers), ServerFaults(), Holds(servers)
         self._leader: str | None = None
         self._membership: Membership | None = None
         self._known = {node.name for node in plan.nodes[: plan.spec.nodes]}
@@ -65,7 +68,10 @@ class ScenarioFromLog(RecordedSteps):
                 break
             # A start is logged once the server is ready, which may be after the election that it made possible.
             may_lack_leader = event.what in _STARTS and not self._has_quorum()
+            count = self.action_count
             self.add(self._steps_for(event), event.time, None if may_lack_leader else self._leader, elections)
+            if self.action_count > count:
+                self._requests.note_action(event.time, self.waited_s)
             if event.what == history.ROLE and event.detail == LEADER:
                 self._leader, elections = event.node, elections + 1
             elif event.node == self._leader and event.what in _ENDS_LEADERSHIP:
@@ -104,7 +110,7 @@ class ScenarioFromLog(RecordedSteps):
     @property
     def _has_faults(self) -> bool:
         """Whether a fault with parameters is still in effect."""
-        return bool(self._link_steps or self._repairs)
+        return bool(self._link_steps or self._repairs or self._holds)
 
     def _steps_for(self, event: HistoryEvent) -> Iterator[Step]:
         """Yield the steps that reproduce an event. Most events don't need any."""
@@ -116,6 +122,7 @@ class ScenarioFromLog(RecordedSteps):
             was_up = False
             yield {Crash.name: name}  # Unlike `stop`, this also works if the fault stopped the server.
         if event.what in _STARTS:
+            yield from filter(is_in_range, self._end_direct_faults(name, event.time))
             self._up.add(name)
             if event.what == action_log.START and name not in self._started:
                 self._started.add(name)
@@ -139,15 +146,23 @@ class ScenarioFromLog(RecordedSteps):
             if event.what == action_log.HEAL or self._isolated or self._link_steps:
                 yield from self._heal()
             self._link_steps.clear()
+            self._links.heal()
             if event.what == action_log.CLEAR:
-                yield from self._repairs
+                yield from (*self._repairs, *self._holds.end())
                 self._repairs.clear()
+                self._server_faults.clear()
         elif event.what == action_log.ISOLATE:
             self._isolated.add(name)
             if not event.step:
                 self._isolated_until_restart.add(name)
+            else:
+                self._links.store(event.step, event.time)
             yield {Isolate.name: name}
         elif event.step:
+            if name:
+                self._server_faults.store(name, dict(event.step))
+            else:
+                self._links.store(event.step, event.time)
             yield from self._fault(event.step, name)
         elif event.what in _VERBS:
             yield {_VERBS[event.what]: name}
@@ -176,7 +191,7 @@ class ScenarioFromLog(RecordedSteps):
                 self._link_steps.append(step)
                 yield step
         elif server in self._known:
-            repair = repair_step(Repair(DiskFault if verb == DiskFault.name else STEP_FAULTS[verb].family, server))
+            repair = dict(logged) if verb == "clear_faults" else repair_of(verb, server)
             self._repairs = [other for other in self._repairs if other != repair]
             if logged != repair:
                 self._repairs.append(repair)
@@ -204,15 +219,52 @@ class ScenarioFromLog(RecordedSteps):
         yield {"heal": "all"}
 
     def _request(self, event: HistoryEvent) -> Iterator[Step]:
+        request = history.logged_request(event)
+        if request is None or (route := route_of(request.method, request.path)) is None:
+            return
+        reasons: list[str] = []
         try:
             steps = self._requests.steps(event, self._known, may_have_leader=self._has_quorum() is not False)
         except InexpressibleRequest as reason:
-            request = history.logged_request(event)
-            assert request is not None
-            self.left_out.append(f"{request.method} {request.path}: {reason}")
-            return
+            steps, reasons = [], [str(reason)]
         self._known.update(name for step in steps if "join" in step for name in step["join"]["ids"])
         yield from steps
+        details = event.details or {}
+        if RULES[route].replay is Replay.FAULT and "send" in details and event.node in self._known:
+            reasons += inexpressible_parts(details)
+            faults = list(self._direct_faults(event.node, details, event.time))
+            yield from filter(is_in_range, faults)
+            reasons += (f"a scenario can't have the step {flow(step)}" for step in faults if not is_in_range(step))
+        self.left_out += (f"{request.method} {request.path}: {reason}" for reason in reasons)
+
+    def _direct_faults(self, server: str, details: Mapping[str, Any], time: float) -> Iterator[Step]:
+        """Yield the steps for a request to a server's fault API."""
+        yield from self._change_links(
+            partial(self._links.replace, server, details["send"], time - details["now_s"]), time
+        )
+        for step in self._server_faults.replace(server, details):
+            yield from self._fault(step, server)
+        for step in self._holds.replace(server, details["send"], self._known):
+            self.requires_effects = False
+            yield step
+
+    def _end_direct_faults(self, server: str, time: float) -> Iterator[Step]:
+        """A new process only has the faults that `raftsim cluster` stored for it."""
+        yield from self._change_links(partial(self._links.end_process, server), time)
+        for step in self._server_faults.end_process(server):
+            yield from self._fault(step, server)
+        yield from self._holds.end(server)
+
+    def _change_links(self, change: Callable[[], None], time: float) -> Iterator[Step]:
+        names = sorted(self._known)
+        before = self._links.in_effect(names, time)
+        change()
+        after = self._links.in_effect(names, time)
+        if steps := steps_between(before, after, names, time):
+            self.requires_effects = False
+            self._isolated.clear()  # The link steps include their cuts.
+            self._link_steps = steps_between([], after, names, time)
+            yield from steps
 
     def _members(self, detail: str) -> Iterator[Step]:
         current, previous = history.membership(detail), self._membership

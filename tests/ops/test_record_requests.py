@@ -1,6 +1,7 @@
 """`raftsim record`: every request that changes a cluster is either reproduced or named."""
 
 import json
+import time
 import uuid
 from contextlib import closing
 from dataclasses import replace
@@ -78,6 +79,28 @@ def test_requests_replay(changes, tmp_path) -> None:
     assert main(["run", str(tmp_path / "a.yaml"), "-seed=1"]) == 0
 
 
+def request(time_s, path, **details):
+    return HistoryEvent(time_s, history.REQUEST, "n1", f"PUT path=/v1/{path} status=200", details=details)
+
+
+def replays(steps, tmp_path) -> bool:
+    (tmp_path / "a.yaml").write_text(write({"name": "a", "steps": steps}, ()))
+    return main(["run", str(tmp_path / "a.yaml"), "-seed=1"]) == 0
+
+
+@pytest.mark.parametrize(("action_s", "state"), [(500, "prepublished"), (700, "active")])
+def test_prepublished_key_is_activated_between_the_same_actions(action_s, state, tmp_path) -> None:
+    events = [
+        request(2.0, f"operator/keyring/rotate?publish_time={602 * 10**9}", id=str(uuid.UUID(int=1))),
+        request(action_s, "namespace", send={"Name": "team"}),
+    ]
+    steps = ScenarioFromLog(PLAN, [*STARTUP, *events]).steps
+    check = {"operator": {"get": "/v1/operator/keyring/keys"}, "body": [{"KeyID": "${key-1}", "State": state}]}
+    rotation = next(index for index, step in enumerate(steps) if "key-1" in step.get("keep", ()))
+    steps[rotation + 1 : rotation + 1] = [{"run": "2s"}, {**check, "body": [{"State": "prepublished"}]}]
+    assert replays([*steps, check], tmp_path)
+
+
 def test_events_survive_rotation_or_their_loss_is_detected(tmp_path, monkeypatch) -> None:
     server = tmp_path / "n1"
     server.mkdir()
@@ -104,10 +127,10 @@ def test_changes_replay_without_secrets(tmp_path, monkeypatch, capsys) -> None:
     spec = ClusterSpec(http_port=0, rpc_port=0, faults=True, acl=True)
     cluster = LocalCluster.create(tmp_path / "clusters" / "default", spec, tied=True)
 
-    def send(method, path, body=None):
+    def send(method, path, body=None, token=None):
         with closing(cluster.credentials.connection(leader.http_port, 60)) as connection:
             data = json.dumps(body) if isinstance(body, dict) else body
-            connection.request(method, f"/v1/{path}", data, cluster.credentials.headers)
+            connection.request(method, f"/v1/{path}", data, {"X-Nomad-Token": token or cluster.credentials.token})
             response = connection.getresponse()
             content = response.read()
         assert response.status == 200, content
@@ -129,6 +152,9 @@ def test_changes_replay_without_secrets(tmp_path, monkeypatch, capsys) -> None:
         token = send("PUT", "acl/token", {"Type": "client", "Roles": [{"ID": role["ID"]}]})
         secrets.append(token["SecretID"])
         send("PUT", f"acl/token/{token['AccessorID']}", token | {"Name": "renamed"})
+        one_time = send("PUT", "acl/token/onetime", token=token["SecretID"])["OneTimeToken"]["OneTimeSecretID"]
+        secrets.append(one_time)
+        send("PUT", "acl/token/onetime/exchange", {"OneTimeSecretID": one_time})
         send("DELETE", f"acl/token/{token['AccessorID']}")
         send("DELETE", f"acl/role/{role['ID']}")
         archive = send("GET", "operator/snapshot")
@@ -146,21 +172,27 @@ def test_changes_replay_without_secrets(tmp_path, monkeypatch, capsys) -> None:
         cluster.heal()
         cluster.kill(follower.name)
         send("PUT", f"agent/force-leave?node={follower.name}.global")
-        wait_until(lambda: has_logged("force-leave"))
-        assert main(["record", "-o=all.yaml"]) == 0
-        send("PUT", "raftsim/fault/link", {"block": []})
+        send("PUT", f"operator/keyring/rotate?publish_time={time.time_ns() + 3600 * 10**9}")
+        now = time.monotonic()
+        send("PUT", "raftsim/fault", {"clock": {"set_at": now, "shown": now + 0.5, "rate": 1}, "apply_s": 0.001})
+        send("PUT", "raftsim/fault/link", {"block": [follower.id]})
         wait_until(lambda: has_logged("fault/link"))
+        assert main(["record", "-o=all.yaml"]) == 0
+        send("PUT", "raftsim/fault", {"clock": {}})
+        wait_until(lambda: has_logged('"jump_s":-'))
         assert main(["record", "-o=incomplete.yaml"]) == 1
         text = Path("all.yaml").read_text()
         written = text + "".join(path.read_text() for path in cluster.directory.glob("*/agent.log"))
     finally:
         cluster.destroy()
-    assert "PUT /v1/raftsim/fault/link" in capsys.readouterr().err
-    assert "PUT /v1/raftsim/fault/link" in Path("incomplete.yaml").read_text()
+    assert "can't set a clock back" in capsys.readouterr().err
+    assert "can't set a clock back" in Path("incomplete.yaml").read_text()
     assert not [secret for secret in secrets if secret in written]
     steps = read(text)["steps"]
     requests = [step["operator"] for step in steps if "operator" in step]
-    assert len(requests) == 16
+    assert len(requests) == 19
+    assert "publish_time=${now+3" in requests[-1]["put"]
+    assert {"clock", "slow", "partition"} <= {verb for step in steps for verb in step}
     assert [spec["send"]["MaxTrailingLogs"] for spec in requests if "autopilot" in spec.get("put", "")] == [77]
     assert {"restore": "snapshot-1"} in steps
     for seed in (1, 2):

@@ -2,6 +2,7 @@
 
 from typing import TYPE_CHECKING
 
+from raftsim.base.log_markers import CLOCK_JUMP
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, json_response
 from raftsim.http.request_response import HttpRequest, HttpResponse
@@ -22,12 +23,16 @@ def link_fault(request: HttpRequest, info: ServerInfo) -> HttpResponse:
 def fault(request: HttpRequest, info: ServerInfo) -> HttpResponse:
     """Report the injected faults and their effects so far. PUT changes the faults first."""
     faults = _allowed_faults(request, info)
+    headers = {}
     if request.method == "PUT":
+        sections, before_s = decode_body(request, "raftsim.Fault"), faults.clock.now()
         try:
-            faults.change(decode_body(request, "raftsim.Fault"))
+            faults.change(sections)
         except ValueError as error:
             raise HttpError(400, str(error)) from None
-    return json_response(request, {**faults.report(), "active": faults.active()})
+        if "clock" in sections:
+            headers[CLOCK_JUMP] = f"{faults.clock.now() - before_s:.3f}"
+    return json_response(request, {**faults.report(), "active": faults.active()}, headers)
 
 
 def _allowed_faults(request: HttpRequest, info: ServerInfo) -> Faults:

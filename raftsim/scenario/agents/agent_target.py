@@ -106,6 +106,9 @@ class AgentTarget:
     def now(self) -> float:
         return self._world.now
 
+    def wall_ns(self) -> int:
+        return EPOCH_NS + round(self.now() * 1e9)
+
     def statuses(self) -> Mapping[str, ServerStatus | None]:
         self.discard_statuses()
         hosts = self._world.servers

@@ -20,6 +20,7 @@ class RecordedSteps:
     def __init__(self, initial_steps: Iterable[Step]) -> None:
         self.steps: list[Step] = list(initial_steps)
         self.action_count = 0
+        self.waited_s = 0.0  # the total of the recorded delays
         self._run_started_s: float | None = None  # set while a scenario's own `run` step is the last step
         self._last_s: float | None = None  # when the last recorded step finished
         self._leadership = 0  # the latest leadership number that the scenario has reproduced
@@ -91,7 +92,9 @@ class RecordedSteps:
             return
         passed_ms = round(1000 * min(now_s - self._last_s, MAX_PAUSE_S))
         if passed_ms > 0:
-            self.steps.append({"run": duration(ceil(passed_ms / 100) / 10)})
+            delay_s = ceil(passed_ms / 100) / 10
+            self.steps.append({"run": duration(delay_s)})
+            self.waited_s += delay_s
 
 
 def transfer_steps(name: str) -> list[Step]:

@@ -4,6 +4,7 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final
 
+from raftsim.http.go_values import parse_duration
 from raftsim.raft.roles import LEARNER
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.argument_types import Duration, Servers
@@ -11,7 +12,7 @@ from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of, one_or_list
 from raftsim.scenario.language.step_table import StepMethods, step, waiting_step, waits, within
 from raftsim.scenario.language.yaml_fields import Block, Field
-from raftsim.scenario.model.operator_calls import CHANGES, REFERENCE
+from raftsim.scenario.model.operator_calls import CHANGES, REFERENCE, TIME_REFERENCE
 from raftsim.scenario.model.selectors import ALL, LEADER, Selector
 from raftsim.scenario.steps import operator_actions
 from raftsim.scenario.steps.fault_actions import PeersJson
@@ -179,7 +180,9 @@ def _target(field: Field, names: Names) -> str:
     target = field.text()
     if not target.startswith("/v1/"):
         raise field.problem(f"expected a path such as /v1/status/leader, got {field.show()}")
-    _references(field, target, names)
+    if any(parse_duration(delay) is None for delay in TIME_REFERENCE.findall(target)):
+        raise field.problem("expected a duration after 'now+', as in '${now+10s}'")
+    _references(field, TIME_REFERENCE.sub("", target), names)
     return target
 
 

@@ -5,7 +5,7 @@ from typing import Any
 
 from raftsim.scenario.language.read_settings import SETTINGS
 from raftsim.scenario.language.yaml_output import Document, duration
-from raftsim.server.faults.delays import Delay, Exponential, Normal, Uniform
+from raftsim.server.faults.delays import Delay, Exponential, LongTail, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.disk import DiskModel
 from raftsim.storm.run_setup import Setup
@@ -54,6 +54,8 @@ def _delay(delay: Delay) -> Any:
         return [duration(delay.min_s), duration(delay.max_s)]
     if isinstance(delay, Normal):
         return {"normal": [duration(delay.mean_s), duration(delay.stddev_s)]}
+    if isinstance(delay, LongTail):
+        return {"long_tail": [duration(delay.median_s), duration(delay.p99_s)]}
     assert isinstance(delay, Exponential)
     return {"exp": duration(delay.mean_s)}
 

@@ -151,6 +151,9 @@ class LiveTarget:
     def now(self) -> float:
         return self.meter.now()
 
+    def wall_ns(self) -> int:
+        return time.time_ns()
+
     def statuses(self) -> Mapping[str, ServerStatus | None]:
         with self._polling:
             return self._current_statuses()

@@ -12,6 +12,8 @@ from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
 # Matches a reference in a request to a server or to a value saved from an earlier response.
 REFERENCE: Final = re.compile(r"\$\{([a-z][a-z0-9_-]*(?:\.\d{1,2})?)(?:\.(address|name))?\}")
+# Matches a reference to a time after the request, which becomes a Unix time in nanoseconds.
+TIME_REFERENCE: Final = re.compile(r"\$\{now\+([^}]{1,40})\}")
 OWNER_TOKEN: Final = "scenario-owner"  # As in a local cluster, a step needs none of the scenario's tokens.
 OUTCOME: Final = "X-Raft-Outcome"
 # Scenario files and the API use the same keywords.

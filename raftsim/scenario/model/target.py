@@ -65,6 +65,9 @@ class Target(Protocol):
     def now(self) -> float:
         """Return the scenario time, in seconds since the start."""
 
+    def wall_ns(self) -> int:
+        """Return the Unix time in nanoseconds that a server with an accurate clock reads."""
+
     def statuses(self) -> Mapping[str, ServerStatus | None]:
         """Return each server's status, or None for a server that isn't responding.
 

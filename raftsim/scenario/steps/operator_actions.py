@@ -20,7 +20,14 @@ from raftsim.scenario.model.operator_calls import Call, Reply, remove_peer, tran
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import ProductFaults
 from raftsim.scenario.steps.graceful_stop import stop_server, transfer_if_leader
-from raftsim.scenario.steps.response_matching import expand_body, expand_references, format_reply, mismatch, value_at
+from raftsim.scenario.steps.response_matching import (
+    expand_body,
+    expand_references,
+    expand_times,
+    format_reply,
+    mismatch,
+    value_at,
+)
 from raftsim.scenario.steps.run_context import Ended, RunContext, SavedState
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS
 from raftsim.scenario.steps.wait_for_leader import has_ready_leader, must_wait, wait_for_leader
@@ -454,12 +461,12 @@ async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]
 
 async def call_operator(context: RunContext, name: str, step: Operator, *, wait: bool) -> Reply | None:
     """Send the request to a server, and add it to the history. Returns None if there's no response yet."""
-    target = expand_references(step.target, context, partial(quote, safe=""))
+    target = expand_references(expand_times(step.target, context), context, partial(quote, safe=""))
     body = expand_references(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
     reset_index = expand_references(step.reset_index, context)
     if not re.fullmatch(r"[0-9]{1,19}", reset_index):
         raise Ended(INVALID, f"operator {step.text}: 'reset_file' requires an index, but {step.reset_index} isn't one")
-    call = Call(step.method, target, body, step.token, int(reset_index), step.as_owner)
+    call = Call(step.method, target, body, expand_references(step.token, context), int(reset_index), step.as_owner)
     called = context.requests.timestamp()
     ticket = context.target.call(name, call)
     if wait:

@@ -5,7 +5,8 @@ import re
 from collections.abc import Callable
 from typing import Any, Final
 
-from raftsim.scenario.model.operator_calls import REFERENCE, Reply
+from raftsim.http.go_values import parse_duration
+from raftsim.scenario.model.operator_calls import REFERENCE, TIME_REFERENCE, Reply
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.server.requests import OK
 
@@ -38,6 +39,11 @@ def expand_references(text: str, context: RunContext, encode: Callable[[str], st
         return name if reference[2] == "name" else context.target.ids[name]
 
     return REFERENCE.sub(fill, text)
+
+
+def expand_times(target: str, context: RunContext) -> str:
+    """Replace each reference such as `${now+10s}` with a Unix time in nanoseconds."""
+    return TIME_REFERENCE.sub(lambda match: str(context.target.wall_ns() + (parse_duration(match[1]) or 0)), target)
 
 
 def expand_body(expected: Any, context: RunContext) -> Any:
