@@ -6,7 +6,7 @@ name: three-regions
 about: >
   A cluster that spans three regions survives the loss of the leader's region. Two servers are in Europe, two in
   America, and one in Asia, 45 to 110 ms apart. The European leader needs an American server for a quorum. When Europe
-  goes down, an American server takes over and needs the Asian one.
+  loses power, it goes silent, so the others wait for an election timeout. The next leader needs all three of them.
 paper: "Raft section 5.6 (broadcast time must be much shorter than the election timeout)"
 
 cluster:
@@ -35,14 +35,13 @@ steps:
     via: eu1
     within: 2s
 
-  - crash: eu1
-  - crash: eu2
+  - power_off: {zone_of: leader}
+    as: region
   - until: {leader: one}
     within: 20s
   - put: {count: 20, clients: 4}
 
-  - restart: eu1
-  - restart: eu2
+  - restart: region
   - until: {converged: true}
 
 expect:

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 # These actions are named after their faults, whose classes most commands don't need to load.
 CRASH: Final = "crash"
+POWER_OFF: Final = "power_off"
 STOP: Final = "stop"
 WIPE: Final = "wipe"
 PAUSE: Final = "pause"

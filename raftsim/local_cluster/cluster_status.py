@@ -77,7 +77,7 @@ def _query_each(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[
 
 def _query(node: ClusterNode, credentials: Credentials) -> NodeStatus:
     process = node.process()
-    state = process.state() if process else DEAD
+    state = node.state()
     return NodeStatus(
         name=node.plan.name,
         pid=process.pid if process and state != DEAD else None,

@@ -6,13 +6,14 @@ from typing import Any
 
 from raftsim.agent.process import DEAD, PAUSED
 from raftsim.faults.fault import AnyFault, EffectCount
-from raftsim.faults.kinds.processes import WipeableProcesses
+from raftsim.faults.kinds.processes import PoweredHosts, WipeableProcesses
 from raftsim.faults.table import FaultTable
+from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import FaultRejected
 
 
-class LocalFaults(WipeableProcesses):
+class LocalFaults(WipeableProcesses, PoweredHosts):
     """Methods raise ClusterError if they fail."""
 
     def __init__(self, cluster: LocalCluster) -> None:
@@ -43,6 +44,10 @@ class LocalFaults(WipeableProcesses):
 
     def crash(self, name: str) -> None:
         self.cluster.kill(name)
+
+    def power_off(self, name: str) -> None:
+        self.cluster.nodes[name].power_off()
+        action_log.note(self.cluster.directory, action_log.Action(time.time(), action_log.POWER_OFF, name))
 
     def stop(self, name: str) -> None:
         self.cluster.stop_node(name)

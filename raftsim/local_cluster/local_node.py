@@ -3,6 +3,7 @@
 DIRECTORY/agent.json    the configuration
 DIRECTORY/agent.log     the output from every run
 DIRECTORY/pid           the process ID
+DIRECTORY/powered-off   the ID of the last process that lost power (see `ClusterNode.power_off`)
 DIRECTORY/removed       exists if a recovery erased the record of the server's removal, until the server starts again
 """
 
@@ -17,7 +18,7 @@ from http.client import HTTPException, HTTPMessage, IncompleteRead
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
-from raftsim.agent.process import DEAD, ProcessId, poll_until
+from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
 from raftsim.agent.server_files import FAULTS, NODE_ID
 from raftsim.base import system
 from raftsim.base.log_markers import ERROR_PREFIX, IN_ACTION_LOG, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
@@ -38,6 +39,7 @@ _TAIL_BYTES = 4096
 _TAIL_LINES = 5
 CONFIG: Final = "agent.json"
 LOG: Final = "agent.log"
+_POWERED_OFF: Final = "powered-off"
 BLOCKED: Final = "blocked.json"
 STATUS_TIMEOUT_S: Final = 1.0
 _FAULTS: Final = "/v1/raftsim/fault"  # available on servers that run with `-faults`
@@ -188,9 +190,32 @@ class ClusterNode:
             return False
 
     def state(self) -> str:
-        """Return RUNNING, PAUSED, or DEAD."""
+        """Return RUNNING, PAUSED, or DEAD. A server without power is DEAD."""
         process = self.process()
-        return process.state() if process else DEAD
+        state = process.state() if process else DEAD
+        return DEAD if state == PAUSED and process == read_process(self.directory / _POWERED_OFF) else state
+
+    def is_powered_off(self) -> bool:
+        process = read_process(self.directory / _POWERED_OFF)
+        return process is not None and process == self.process() and process.state() == PAUSED
+
+    def power_off(self) -> None:
+        """Suspend the process for good. Raises ClusterError.
+
+        If it exited, the kernel would reset its connections and refuse new ones. So it's only killed when the server is
+        started again or the cluster is stopped.
+        """
+        process = self.process()
+        write_atomically(self.directory / _POWERED_OFF, f"{process}\n")  # first, so that it's never seen as paused
+        if process is None or not process.signal(system.SIGSTOP):
+            raise ClusterError(f"{self.plan.name} is not running")
+        if not poll_until(lambda: process.state() != RUNNING, KILL_WAIT_S, 0.005):
+            raise ClusterError(f"{self.plan.name} (pid {process.pid}) is still running after SIGSTOP")
+
+    def discard_powered_off_process(self) -> None:
+        """Free the ports and the files that the server still holds if it has lost power. Raises ClusterError."""
+        if self.is_powered_off():
+            self.kill()
 
     def sockets(self) -> set[str]:
         """Return the process's sockets in Linux's `socket:[INODE]` notation."""
@@ -204,6 +229,7 @@ class ClusterNode:
 
     def launch(self) -> None:
         """Start the process without waiting for it. The caller must then call `await_ready`."""
+        self.discard_powered_off_process()
         self.await_orphan()
         self.removal_path.unlink(missing_ok=True)
         log_path = self.log_path
@@ -269,7 +295,8 @@ class ClusterNode:
         return was_running
 
     def signal(self, number: signal.Signals) -> bool:
-        """Send a signal. Return False if the process isn't running."""
+        """Send a signal. Return False if the process isn't running, or has lost power and so must never handle one."""
+        self.discard_powered_off_process()
         process = self.process()
         return process is not None and process.signal(number)
 
@@ -287,6 +314,8 @@ class ClusterNode:
 
     def describe_exit(self) -> str:
         """Briefly describe how the last process exited. Only the process that started it knows its exit code."""
+        if self.is_powered_off():
+            return "lost power"
         process = self.process()
         code = self._child.poll() if self._child and process and process.pid == self._child.pid else None
         if code is None:

@@ -243,6 +243,7 @@ class ProductNode(ClusterNode, ABC):
         return [node for node in self._nodes() if isinstance(node, ProductNode) and node is not self]
 
     def launch(self) -> None:
+        self.discard_powered_off_process()
         # Fail if the port is in use. Otherwise, requests could go to the user's own server.
         socket.create_server((LOOPBACK, self.plan.http_port)).close()
         Path(self.plan.data_dir).mkdir(mode=0o700, exist_ok=True)

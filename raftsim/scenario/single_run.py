@@ -27,7 +27,7 @@ def run_scenario(
     `runner` simulates the scenario, and must have `options.mutant` injected. The caller handles `options.report`.
     """
     report = _run(scenario, seed, options, emit, on_state, runner)
-    report.story = summary(report.figures)
+    report.story = f"{summary(report.figures)} {report.caveat}".strip()
     return report
 
 

@@ -3,7 +3,7 @@
 A connection carries packets, which are subject to the same link delays and faults as Raft messages. Lost packets are
 retransmitted, so data may arrive late, but it arrives complete and in order. A host's kernel keeps running while its
 server is paused, so it still accepts connections and buffers data for the server to read later. When a server exits,
-its connections break.
+its connections break. A host without power drops every packet, and has forgotten its connections when it's back.
 """
 
 import errno
@@ -13,7 +13,7 @@ from functools import partial
 from random import Random
 from typing import Any, Final, Protocol
 
-from raftsim.server.faults.link_model import CUT, STRUCK, LinkModel
+from raftsim.server.faults.link_model import CUT, DOWN, STRUCK, LinkModel
 from raftsim.server.peer_messages import Packet
 from raftsim.sim.simulation import Simulation, notify
 from raftsim.trace.events import CRASH, DELIVER, SEND, Event
@@ -38,6 +38,7 @@ class SocketHost(Protocol):
     """The interface that connections need from a simulated host. See `Host` for descriptions of the methods."""
 
     id: str
+    has_power: bool
 
     def emit(self, kind: str, subject: object) -> None: ...
     def run_external(self, callback: Callable[[], None]) -> None: ...
@@ -48,6 +49,7 @@ class Client:
 
     def __init__(self, id: str, simulation: Simulation[Any]) -> None:
         self.id = id
+        self.has_power = True
         self._simulation = simulation
 
     def emit(self, kind: str, subject: object) -> None:
@@ -128,7 +130,10 @@ class End:
 
     def process_ended(self) -> None:
         """Close the connection after its program has exited. If the program left data unread, reset it instead."""
-        if self._waiting:
+        if not self.machine.has_power:
+            self._ended = True
+            self._forget()
+        elif self._waiting:
             self.abort()
         else:
             self.close()
@@ -265,8 +270,8 @@ class _Transit:
         self._copies -= 1
         if self._arrived:
             return
-        if link in network.cuts:
-            network.drop(machine, packet, CUT)
+        if link in network.cuts or not machine.has_power:
+            network.drop(machine, packet, CUT if link in network.cuts else DOWN)
             self._schedule_retransmit()
             return
         self._sender.peer.record_arrival(self._number, packet)

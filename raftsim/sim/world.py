@@ -300,6 +300,11 @@ class World(Simulation[Host]):
         if self._pings_since is None and is_partial(self.ids.values(), self.network.cuts):
             self.start_pings()
 
+    def power_off(self, name: str) -> None:
+        """Cut a host's power. Unlike after `crash`, peers and clients hear nothing until the server is restarted."""
+        self._record_fault("power off", name)
+        self.hosts[name].power_off()
+
     def wipe(self, name: str) -> EffectCount:
         """Erase a server's disk, killing the server first if it's up. It can then be restarted under the same name."""
         if self.hosts[name].node is not None:

@@ -18,7 +18,7 @@ from raftsim.testing.tested_cluster import CLEAR_ALL_BUT_SLOW, Step, TestedClust
 _SESSION_SHARE: Final = 0.25  # of the examples
 _ABSENT: Final = f"{PREFIX}absent"  # A change to any variable ends a watch on a missing one.
 _SESSION_PATH: Final = f"{PREFIX}session"
-_OUTAGES: Final = ("crash", "stop")
+_OUTAGES: Final = ("crash", "power_off", "stop")
 _TTL: Final = "10s"  # the minimum
 _OPERATOR_READS: Final = ("/v1/operator/raft/configuration", "/v1/operator/snapshot")
 

@@ -114,6 +114,9 @@ class LoopNode(ClusterNode):
             raise ClusterError(f"can't pause {self.plan.name} because it runs inside the test process")
         return self.state() == RUNNING if number == system.SIGCONT else self.kill()
 
+    def power_off(self) -> None:
+        raise ClusterError(f"can't power off {self.plan.name} because it runs inside the test process")
+
     def wait(self, timeout_s: float) -> bool:  # noqa: ARG002 - `kill` already waited
         return self._agent is None
 

@@ -161,6 +161,7 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "link": "the link from {1} to {2} {3=None?is back to normal|has new settings: {3}}",
         "note": "Note: {1}",
         "peer protocol": "{1} will use peer protocol {2}",
+        "power off": "{1} loses power",
         "readdress": "{1} moves to address {2}",
         "reads": "every server receives a read",
         "recover": "{1} is given a new member list: {:members}",

@@ -7,7 +7,7 @@ from raftsim.faults.parameters import REPAIR_KEY
 
 DISRUPTIVE_REPAIRS: Final = ("restart",)  # The other repairs do nothing to a healthy cluster.
 _LINK_FAULTS: Final = ("partition", "isolate", "link")
-_OUTAGES: Final = ("crash", "stop", "wipe", "disk")
+_OUTAGES: Final = ("crash", "power_off", "stop", "wipe", "disk")
 _ALL_FAULTS: Final = (*_LINK_FAULTS, *_OUTAGES, "pause", "clock", "slow", "intercept")
 _REPAIRED_FAULTS: Final = {
     "heal": _LINK_FAULTS,

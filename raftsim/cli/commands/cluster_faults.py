@@ -23,7 +23,7 @@ from raftsim.faults.catalog import STEP_FAULTS
 from raftsim.faults.fault import Needs
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import Isolate
-from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
+from raftsim.faults.kinds.processes import Crash, Pause, PowerOff, Stop, Wipe
 from raftsim.local_cluster.catching_up import await_caught_up
 from raftsim.local_cluster.clear_faults import clear_faults
 from raftsim.local_cluster.cluster import LocalCluster
@@ -37,7 +37,7 @@ def _derived_commands() -> dict[str, Lazy]:
     summaries = {
         name: kind.summary().removesuffix(".")
         for name, kind in STEP_FAULTS.items()
-        if kind.needs < Needs.SIMULATION and kind not in (Crash, Stop, Wipe, Pause, Isolate)
+        if kind.needs < Needs.SIMULATION and kind not in (Crash, PowerOff, Stop, Wipe, Pause, Isolate)
     }
     summaries[DiskFault.name] = "Inject or clear a disk fault"
     return {name: Lazy(f"raftsim.cli.commands.cluster_server_faults:{name}", text) for name, text in summaries.items()}
@@ -45,7 +45,10 @@ def _derived_commands() -> dict[str, Lazy]:
 
 # The aliases are the words that scenarios and plans use for the same actions.
 @click.group(
-    "node", cls=GoGroup, aliases={"crash": "kill", "freeze": "pause", "reboot": "restart"}, lazy=_derived_commands()
+    "node",
+    cls=GoGroup,
+    aliases={"crash": "kill", "power_off": "power-off", "freeze": "pause", "reboot": "restart"},
+    lazy=_derived_commands(),
 )
 def node_group() -> None:
     """Break or repair a single server. NODE is a server name, 'leader', 'follower' (a random one), or 'follower:N'."""
@@ -63,13 +66,23 @@ def kill(*, name: str | None, node: str) -> None:
     _take_down(open_cluster(name), node, Crash, "Killed")
 
 
+@_node_command("power-off", "Lose the leader's host", "leader")
+def power_off(*, name: str | None, node: str) -> None:
+    """Simulate a power loss on a server's host.
+
+    The server goes silent, without refusing or resetting any connection, until you restart it. Its process is suspended
+    (SIGSTOP) and never runs again.
+    """
+    _take_down(open_cluster(name), node, PowerOff, "Powered off")
+
+
 @_node_command("stop", "Shut down a follower", "follower")
 def stop_node(*, name: str | None, node: str) -> None:
     """Shut down a server gracefully (SIGTERM)."""
     _take_down(open_cluster(name), node, Stop, "Stopped")
 
 
-def _take_down(local: LocalCluster, node: str, kind: type[Crash | Stop], done: str) -> None:
+def _take_down(local: LocalCluster, node: str, kind: type[Crash | PowerOff | Stop], done: str) -> None:
     server = local.select(node)
     if server.state() == DEAD:
         show_no_effect(f"{server.plan.name} is not running")

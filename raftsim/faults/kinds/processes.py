@@ -30,6 +30,11 @@ class WipeableProcesses(Processes, Protocol):
         """Kill a server if it's up, and replace its disk with an empty, healthy one."""
 
 
+class PoweredHosts(Processes, Protocol):
+    def power_off(self, name: str) -> None:
+        """Take a server down without telling its peers or clients. Its host stays silent until `restart`."""
+
+
 @dataclass(frozen=True)
 class Outage[W: Processes](ServerFault[W]):
     """The faults that leave a server down until it's restarted."""
@@ -60,6 +65,19 @@ class Crash(Outage[Processes]):
 
     def inject(self, world: Processes, _earlier: Sequence[AnyFault], /) -> None:
         world.crash(self.server)
+
+
+@dataclass(frozen=True)
+class PowerOff(Outage[PoweredHosts]):
+    """Cut the power to servers' hosts, which stay silent until they're restarted. Unsynced data may be lost.
+
+    After a crash, the host refuses connections, so the peers notice at once. Here, they have to wait for a timeout.
+    """
+
+    name = "power_off"
+
+    def inject(self, world: PoweredHosts, _earlier: Sequence[AnyFault], /) -> None:
+        world.power_off(self.server)
 
 
 @dataclass(frozen=True)

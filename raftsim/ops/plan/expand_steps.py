@@ -12,6 +12,7 @@ from raftsim.ops.plan.plan import Plan, Stage, with_retry
 from raftsim.ops.plan.server_choices import Unverified, server_choices
 from raftsim.ops.plan.step_effects import MEMBERSHIP_VERBS, verb_and_selector
 from raftsim.scenario.language.yaml_output import Step, verb_of
+from raftsim.scenario.model import selectors
 
 _MOVED: Final = "moved"  # the name bound to the servers that a selector picks for `readdress`
 
@@ -57,7 +58,7 @@ def _readdress_parts(step: Step, states: States) -> Iterator[Step]:
     state: ClusterState = next(iter(states))
     product = state.product
     selector = step["readdress"]
-    swaps_addresses = isinstance(selector, dict) and not selector.keys() & {"zone", "others"}
+    swaps_addresses = isinstance(selector, dict) and selector.keys().isdisjoint(selectors.KEYS)
     servers = _only_choice(list(selector) if swaps_addresses else selector, states)
     running = [name for name in servers if all(name not in possible.down for possible in states)]
     # Nomad and Consul only accept a new address from a server that has left. It rejoins as a non-voter.

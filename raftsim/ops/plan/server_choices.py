@@ -22,6 +22,8 @@ def server_choices(selector: Any, state: ClusterState) -> set[tuple[str, ...]]:
         ((key, value),) = selector.items()
         if key == "zone":
             return {tuple(name for name, zone in state.zone_of.items() if zone == state.zone_called(value))}
+        if key == "zone_of":
+            return {_same_zones(group, state) for group in server_choices(value, state)}
         if key == "others":
             return {state.in_order(state.zone_of.keys() - set(group)) for group in server_choices(value, state)}
         if key in SERVER_KEYS:
@@ -29,6 +31,11 @@ def server_choices(selector: Any, state: ClusterState) -> set[tuple[str, ...]]:
     if isinstance(selector, str) and (choices := _word_choices(selector, state)) is not None:
         return choices or {()}
     raise Unverified(f"raftsim can't predict which servers '{flow(selector)}' selects")
+
+
+def _same_zones(group: tuple[str, ...], state: ClusterState) -> tuple[str, ...]:
+    zones = {state.zone_of[name] for name in group} - {""}
+    return tuple(name for name, zone in state.zone_of.items() if zone in zones)
 
 
 def _unions(selectors: list[Any], state: ClusterState) -> set[tuple[str, ...]]:

@@ -65,10 +65,11 @@ class HttpPorts:
     def follow_servers(self, world: World, input_log: InputLog) -> None:
         """Close the connections to servers that are down, and open the ports of servers that are up.
 
-        Connections are closed before any other input is handled. Raises OSError.
+        Connections are closed before any other input is handled. A host without power keeps them, and never reads from
+        them. Raises OSError.
         """
         for name, port in list(self._open.items()):
-            if port.agent.ended:
+            if port.agent.ended and world.hosts[name].has_power:
                 port.abort()
                 del self._open[name]
         for name in world.names:

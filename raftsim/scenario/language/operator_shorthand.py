@@ -25,10 +25,10 @@ FILE_SHORTHAND: Final[Mapping[str, Schema]] = {
 }
 PLAN_SHORTHAND: Final = ("restart", "leave")  # in a plan, their meaning depends on whether the server is down
 _UNNAMED: Final = "?"  # stands for servers that a step took down without naming them
-_STOPS: Final = frozenset({"stop", "crash", "wipe", "leave", "disk"})
+_STOPS: Final = frozenset({"stop", "crash", "power_off", "wipe", "leave", "disk"})
 _STARTS: Final = frozenset({"start", "restart", "readdress"})
 _DESTRUCTIVE: Final = frozenset(  # verbs that discard data or remove members
-    {"wipe", "crash", "remove", "leave", "replace", "change", "demote", "disk", "peers_json", "readdress"}
+    {"wipe", "crash", "power_off", "remove", "leave", "replace", "change", "demote", "disk", "peers_json", "readdress"}
 )
 
 

@@ -12,7 +12,7 @@ from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
 from raftsim.faults.interception import Intercept
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import ClogLinks, LinkFault
-from raftsim.faults.kinds.processes import Crash, Outage, Pause, Wipe
+from raftsim.faults.kinds.processes import Crash, Outage, Pause, PowerOff, Wipe
 from raftsim.faults.kinds.slow_apply import SlowApply
 from raftsim.faults.parameters import REPAIR_KEY
 from raftsim.faults.partition_shapes import SHAPES
@@ -35,6 +35,7 @@ from raftsim.scenario.steps.inject_and_repair import (
     Heal,
     InjectCrash,
     InjectFault,
+    InjectOutage,
     InjectPause,
     RepairFault,
     Resume,
@@ -214,6 +215,7 @@ class FaultSteps(StepMethods):
     def crash(self, servers: Servers, *, as_: str | None = None, wipe: bool = False) -> Selected:
         """Kill servers (`kill -9` in live mode). Unsynced data may be lost. `wipe: true` also erases their disks."""
 
+    power_off: SelectorStep = selector_step(PowerOff, InjectOutage)
     pause: SelectorStep = selector_step(Pause, InjectPause)
 
     @step(_hold, object_with(_HOLD))

@@ -2,24 +2,34 @@
 
 import re
 from collections.abc import Callable, Collection
+from dataclasses import dataclass
+from typing import Final
 
 from raftsim.base.quoting import quoted
 from raftsim.scenario.language.yaml_fields import Field
 from raftsim.scenario.model import selectors
 from raftsim.scenario.model.selectors import Selector
 
+_NO_ZONES: Final = "no server is assigned to a zone. Set 'cluster.nodes' to a list such as [{id: n1, zone: eu}]"
 
-def read_selector(
-    field: Field, servers: Collection[str], bound: Collection[str], read_zone: Callable[[Field], str]
-) -> Selector:
+
+@dataclass(frozen=True, slots=True)
+class Zones:
+    """The zones that can have servers. `called` returns the zone that a name refers to."""
+
+    names: Collection[str]
+    called: Callable[[Field], str]
+
+
+def read_selector(field: Field, servers: Collection[str], bound: Collection[str], zones: Zones) -> Selector:
     """Parse a selector. Raises FieldError if it's invalid.
 
     `servers` holds the server names, and `bound` holds the names that earlier steps bound with `as`.
     """
     if field.is_mapping:
-        return _by_key(field, servers, bound, read_zone)
+        return _by_key(field, servers, bound, zones)
     if field.is_sequence:
-        inner = [read_selector(item, servers, bound, read_zone) for item in field.items("servers")]
+        inner = [read_selector(item, servers, bound, zones) for item in field.items("servers")]
         if not inner:
             raise field.problem("expected at least one server")
         return selectors.union(inner)
@@ -52,13 +62,21 @@ def member_of(name: str, bound: Collection[str]) -> Selector | None:
     return None
 
 
-def _by_key(
-    field: Field, servers: Collection[str], bound: Collection[str], read_zone: Callable[[Field], str]
-) -> Selector:
-    """Parse a selector of the form `{others: X}` or `{zone: eu}`."""
-    block = field.block("a selector", ("others", "zone"))
+def _by_key(field: Field, servers: Collection[str], bound: Collection[str], zones: Zones) -> Selector:
+    """Parse a selector of the form `{others: X}`, `{zone: eu}`, or `{zone_of: X}`."""
+    block = field.block("a selector", selectors.KEYS)
     if len(block.entries) != 1:
-        raise field.problem("expected 'others' or 'zone'")
-    if "zone" in block:
-        return selectors.in_zone(read_zone(block.entries["zone"][1]))
-    return selectors.others(read_selector(block.entries["others"][1], servers, bound, read_zone))
+        raise field.problem("expected 'others', 'zone', or 'zone_of'")
+    ((key, (_, value)),) = block.entries.items()
+    if key == "others":
+        return selectors.others(read_selector(value, servers, bound, zones))
+    if not zones.names:
+        raise field.problem(_NO_ZONES)
+    if key == "zone_of":
+        return selectors.zone_of(read_selector(value, servers, bound, zones))
+    zone = zones.called(value)
+    if zone in zones.names:
+        return selectors.in_zone(zone)
+    is_server = zone in selectors.WORDS or zone in servers or zone in bound
+    hint = f" (to select a server's zone, use {{zone_of: {zone}}})" if is_server else value.hint(zone, zones.names)
+    raise value.problem(f"there are no servers in zone {quoted(zone)}{hint}")

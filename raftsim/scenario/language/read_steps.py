@@ -21,6 +21,7 @@ from raftsim.scenario.language.read_operator_steps import OperatorSteps
 from raftsim.scenario.language.step_table import verbs_of, waiting_step
 from raftsim.scenario.language.synonyms import intended_verb
 from raftsim.scenario.language.yaml_fields import Block, Field
+from raftsim.scenario.model import selectors
 from raftsim.scenario.model.scenario_model import Step
 from raftsim.scenario.steps.run_phases import Repeat
 
@@ -84,7 +85,7 @@ def read_step(field: Field, names: Names) -> Step:
 @cache
 def _inner_keys(name: str) -> Mapping[str, str]:
     """Return the keys that belong under a verb, each with that advice."""
-    keys = CONDITION_KEYS if name in ("until", "check") else VERBS[name].value_keys - {"zone", "others"}
+    keys = CONDITION_KEYS if name in ("until", "check") else VERBS[name].value_keys.difference(selectors.KEYS)
     return dict.fromkeys(keys, f"under {name!r}")
 
 

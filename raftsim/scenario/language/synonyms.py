@@ -19,6 +19,7 @@ SYNONYMS: Final = {  # the words that plans, the CLI, and other tools use -> the
     "demote-peer": "demote",
     "transfer-leadership": "transfer",
     "peers-json": "peers_json",
+    "power-off": "power_off",
 }
 NEAR_SYNONYMS: Final = {  # only suggested, because the word can mean something slightly different
     "add-peer": "join",

@@ -193,6 +193,10 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines, Interceptions
         self.fault_state.before_stop(name)
         super().crash(name)
 
+    def power_off(self, name: str) -> None:
+        self.fault_state.before_stop(name)
+        super().power_off(name)
+
     def stop(self, name: str) -> None:
         self.fault_state.before_stop(name)
         super().stop(name)

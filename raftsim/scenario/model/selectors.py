@@ -5,8 +5,11 @@ A selector is resolved when its step runs, because leadership can change during 
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from typing import Final
 
 from raftsim.scenario.model.observed_state import ObservedState
+
+KEYS: Final = ("others", "zone", "zone_of")  # of the selectors that are mappings
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +44,17 @@ def in_zone(zone: str) -> Selector:
     return Selector(
         f"zone: {zone}", lambda view: tuple(name for name in _all(view) if view.server_groups.zone_of.get(name) == zone)
     )
+
+
+def zone_of(inner: Selector) -> Selector:
+    """Select all servers in the zones of the servers that `inner` matches."""
+
+    def find(view: ObservedState) -> tuple[str, ...]:
+        zone_by_name = view.server_groups.zone_of
+        zones = {zone_by_name.get(name) for name in inner.find(view)} - {None}
+        return tuple(name for name in _all(view) if zone_by_name.get(name) in zones)
+
+    return Selector(f"zone_of: {inner.text}", find, inner.is_random)
 
 
 def others(inner: Selector) -> Selector:

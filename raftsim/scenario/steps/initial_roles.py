@@ -7,7 +7,7 @@ from raftsim.raft.roles import LEARNER
 from raftsim.scenario.model.conditions import OneLeader
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, ScenarioCluster
 from raftsim.scenario.model.selectors import LEADER, named, union
-from raftsim.scenario.steps.inject_and_repair import InjectCrash
+from raftsim.scenario.steps.inject_and_repair import InjectOutage
 from raftsim.scenario.steps.operator_actions import Change, RetryPolicy, Transfer
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.scenario.steps.run_report import LIVENESS
@@ -30,4 +30,4 @@ async def assign_initial_roles(context: RunContext, cluster: ScenarioCluster) ->
         await Transfer(named(cluster.leader), policy, wait=True, bind=None).execute(context)
         await context.wait(OneLeader(()).holds, within_s)
     if cluster.down:
-        await InjectCrash(Crash, union([named(name) for name in cluster.down])).execute(context)
+        await InjectOutage(Crash, union([named(name) for name in cluster.down])).execute(context)

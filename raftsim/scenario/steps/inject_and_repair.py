@@ -7,7 +7,7 @@ from typing import Any
 from raftsim.faults.fault import AnyFault, ServerFault
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import ClogLinks, LinkFault
-from raftsim.faults.kinds.processes import Outage, Pause
+from raftsim.faults.kinds.processes import Crash, Outage, Pause
 from raftsim.faults.table import ActiveFault, FaultTable
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.steps.run_context import Ended, RunContext
@@ -65,8 +65,8 @@ class InjectFault:
         context.inject(fault, text)
 
 
-class InjectCrash(InjectFault):
-    """The `crash` step, whose effect is checked immediately."""
+class InjectOutage(InjectFault):
+    """A step that takes servers down, whose effect is checked immediately."""
 
     def _inject(self, context: RunContext, fault: AnyFault, text: str) -> None:
         context.inject(fault)
@@ -74,6 +74,19 @@ class InjectCrash(InjectFault):
         context.report.faults.append((text, int(is_down)))
         if not is_down:
             raise Ended(VACUOUS, f"{self.verb} {self.server.text}: {fault.location} is still up")
+
+
+class InjectCrash(InjectOutage):
+    """The `crash` step. Users often take a crash of a whole zone for the loss of that zone, which costs far more."""
+
+    def _inject(self, context: RunContext, fault: AnyFault, text: str) -> None:
+        super()._inject(context, fault, text)
+        groups = context.server_groups
+        zone = groups.zone_of.get(fault.location)
+        if zone and not context.report.crashed_zone:
+            servers = {name for name in groups.names if groups.zone_of.get(name) == zone} - groups.removed
+            if servers and all(context.fault_table.of(Crash, name) for name in servers):
+                context.report.crashed_zone = zone
 
 
 class InjectPause(InjectFault):

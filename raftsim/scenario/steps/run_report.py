@@ -103,6 +103,7 @@ class Report:
     first_checked: dict[str, float] = field(default_factory=dict)  # when each invariant was first checked
     wall_s: float = 0.0
     story: str = ""  # `figures` in one sentence, for `raftsim run`
+    crashed_zone: str = ""  # the first zone in which `crash` steps killed every server
     page: object = None  # the `Run` for an HTML report, whose type is in a package that this one can't import
     advice: str = ""
     logs: str = field(default="", repr=False)  # the agents' output, in the agent tier
@@ -120,6 +121,16 @@ class Report:
         if self.violation is None:
             return self.problem
         return f"at {self.violation.time:.6f} s: {self.violation.sentence}"
+
+    @property
+    def caveat(self) -> str:
+        """Why `figures` may not mean what the user thinks, or ""."""
+        if not self.crashed_zone:
+            return ""
+        return (
+            f"All of zone {self.crashed_zone} crashed, so these figures are for exiting processes, whose hosts refuse "
+            "connections. A lost zone is silent: to measure that, use 'power_off'."
+        )
 
     def plain(self) -> ReportJson:
         """Return the report as JSON data for `-json`."""
