@@ -4,6 +4,7 @@
     DIRECTORY/owner             the process that the nodes are tied to, if any
     DIRECTORY/incomplete        exists in place of the plan while the cluster is being created or deleted
     DIRECTORY/doings.jsonl      the action log (see action_log.py)
+    DIRECTORY/history/NODE.log  the events from a deleted node's logs (see history.py)
     DIRECTORY/recovery.*        a recovery's lock and journal (see recovery.py)
     DIRECTORY/tls/              certificates, if TLS is enabled
     DIRECTORY/token             the owner token, if ACLs are enabled (see credentials.py)
@@ -25,6 +26,7 @@ import signal
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from functools import cached_property, lru_cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeGuard
@@ -220,7 +222,7 @@ class LocalCluster:
 
     def _has_finished_discovery(self) -> bool:
         """Return whether every initial server has its initial configuration, or one of them has stopped running."""
-        statuses = self.status()[: self.plan.spec.nodes]
+        statuses = self.status()[: len(self.plan.initial_nodes)]
         if any(status.process != RUNNING for status in statuses):
             return True
         return all(status.raft and status.raft["configuration"]["servers"] for status in statuses)
@@ -263,15 +265,20 @@ class LocalCluster:
         return self._log_node_action(action_log.STOP, node)
 
     def add(
-        self, name: str = "", prepare: Callable[[], object] = lambda: None, raft_protocol: int | None = None
+        self,
+        name: str = "",
+        prepare: Callable[[], object] = lambda: None,
+        raft_protocol: int | None = None,
+        *,
+        is_joining: bool = False,
     ) -> NodePlan:
         """Start a new node, which waits for an operator to add it to the cluster.
 
         `prepare` is called after the node's files are written but before it starts. `raft_protocol` is the cluster's
-        by default.
+        by default. With `is_joining`, the plan records that the node is meant to become a voter.
         """
         with self.locked():
-            added = self.register(name, prepare, raft_protocol)
+            added = self.register(name, prepare, raft_protocol, is_joining=is_joining)
             if isolated := [self.nodes[name] for name in self.isolated()]:
                 self._disconnect(self.nodes[added.name], isolated)
             self._start([self.nodes[added.name]])
@@ -279,7 +286,12 @@ class LocalCluster:
         return added
 
     def register(
-        self, name: str = "", prepare: Callable[[], object] = lambda: None, raft_protocol: int | None = None
+        self,
+        name: str = "",
+        prepare: Callable[[], object] = lambda: None,
+        raft_protocol: int | None = None,
+        *,
+        is_joining: bool = False,
     ) -> NodePlan:
         """Choose a new node's ID and ports and write its files, without starting it. Then call `prepare`."""
         self._require_unowned()
@@ -290,6 +302,8 @@ class LocalCluster:
                 self.directory, name, raft_protocol, ids_are_names=self._ids_are_names
             )
             added = self.plan.nodes[-1]
+            if is_joining:
+                self.plan = replace(self.plan, joining=added.name)
             node = self.nodes[added.name] = self._make_node(added, self.directory / added.name)
             try:
                 self._write_config(node)
@@ -569,12 +583,13 @@ class LocalCluster:
         """Keep wiped initial servers from bootstrapping a new cluster while a server that was added later has data.
 
         Their configuration doesn't list the added servers, so they couldn't find the cluster on their own. A server
-        that only joins also needs its ID back, in case its whole data directory is gone.
+        that only joins also needs its ID back, in case its whole data directory is gone. After a deletion, the
+        remaining servers only bootstrap if none has data, because they aren't the ones that formed the cluster.
         """
         added = [node for node in self.nodes.values() if node.plan not in self.plan.initial_nodes]
-        if not added or self.plan.spec.program:
+        if not (added or self.plan.deleted) or self.plan.spec.program:
             return
-        may_bootstrap = not any(node.has_data() for node in added)
+        may_bootstrap = not any(node.has_data() for node in (self.nodes.values() if self.plan.deleted else added))
         for node in nodes:
             if node not in added and not node.has_data():
                 node.set_bootstrap_settings(self.plan.agent_config(node.plan, may_bootstrap=may_bootstrap))

@@ -26,6 +26,7 @@ from raftsim.raft.settings import Settings
 from raftsim.server.cluster_id import new_cluster_id
 from raftsim.server.storage.file_system import OS_FILES
 
+MAX_SERVERS_EVER = 100  # in one cluster, including the deleted ones
 PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
 MACHINE = "raftsim.machine"  # the agent configuration key for the state machine
 BACKEND_HOST = "127.0.0.2"  # the address on which another product's server listens for peers (see relay.py)
@@ -89,7 +90,7 @@ class NodePlan:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """A cluster's nodes. The first `spec.nodes` are the initial servers, and the rest were added later.
+    """A cluster's nodes. The initial servers come first, and the rest were added later.
 
     `cluster_id` is "" if the servers choose the ID themselves.
     """
@@ -97,10 +98,24 @@ class Plan:
     spec: ClusterSpec
     nodes: tuple[NodePlan, ...]
     cluster_id: str = ""
+    deleted: tuple[NodePlan, ...] = ()  # Other servers and the history still know their names, IDs, and addresses.
+    joining: str = ""  # the server that a command has begun to add as a voter (see resize.py)
+    leaving: str = ""  # the server that a command has begun to remove
 
     @property
     def initial_nodes(self) -> tuple[NodePlan, ...]:
-        return self.nodes[: self.spec.nodes]
+        """The initial servers that haven't been deleted."""
+        return self.nodes[: self.spec.nodes - len(self._deleted_initial_nodes)]
+
+    @property
+    def all_nodes(self) -> tuple[NodePlan, ...]:
+        """Every server that the cluster has ever had. The first `spec.nodes` are the initial servers."""
+        return tuple(dict.fromkeys((*self._deleted_initial_nodes, *self.nodes, *self.deleted)))
+
+    @property
+    def _deleted_initial_nodes(self) -> list[NodePlan]:
+        names = {self.spec.name_of(number) for number in range(1, self.spec.nodes + 1)}
+        return [node for node in self.deleted if node.name in names]
 
     def agent_config(self, node: NodePlan, *, may_bootstrap: bool = True) -> dict[str, Any]:
         """Return a node's agent configuration. Without `may_bootstrap`, even an initial server only joins."""
@@ -108,7 +123,7 @@ class Plan:
         server: dict[str, Any] = {"enabled": True, "raft_protocol": spec.raft_protocol}
         bootstrap: dict[str, Any] = {"cluster_id": self.cluster_id} if self.cluster_id else {}
         if may_bootstrap and node in self.initial_nodes:
-            server["bootstrap_expect"] = spec.nodes
+            server["bootstrap_expect"] = len(self.initial_nodes)
             bootstrap["servers"] = [
                 {"id": peer.id, "address": peer.rpc_address, "name": peer.name} for peer in self.initial_nodes
             ]
@@ -135,16 +150,28 @@ class Plan:
         self, directory: Path, name: str = "", raft_protocol: int | None = None, *, ids_are_names: bool = False
     ) -> Plan:
         """Return the plan with a new node, which is numbered unless `name` is given. Raises ClusterError."""
-        ordinal = len(self.nodes) + 1
-        if ordinal > MAX_SERVERS:
+        ordinal = len(self.all_nodes) + 1
+        if len(self.nodes) >= MAX_SERVERS:
             raise ClusterError(f"a cluster can have at most {MAX_SERVERS} servers")
+        if ordinal > MAX_SERVERS_EVER:
+            raise ClusterError(f"a local cluster can have at most {MAX_SERVERS_EVER} servers, including deleted ones")
         ports = _ports(replace(self.spec, nodes=ordinal))[-1]
         name = name or self.spec.name_of(ordinal)
-        if any(node.name == name for node in self.nodes):
+        if any(node.name == name for node in self.all_nodes):
             raise ClusterError(f"a server named {name} already exists")
         spec = replace(self.spec, raft_protocol=raft_protocol or self.spec.raft_protocol)
         added = _node(spec, directory, name, ports, ids_are_names=ids_are_names)
         return replace(self, nodes=(*self.nodes, added))
+
+    def without(self, name: str) -> Plan:
+        """Return the plan in which a node is deleted, and no change to it is unfinished."""
+        return replace(
+            self,
+            nodes=tuple(node for node in self.nodes if node.name != name),
+            deleted=(*self.deleted, *(node for node in self.nodes if node.name == name)),
+            joining="" if self.joining == name else self.joining,
+            leaving="" if self.leaving == name else self.leaving,
+        )
 
     def with_new_rpc_port(self, name: str, port: int = 0) -> Plan:
         """Return the plan with a new RPC port for one node. Pass 0 to use any free port. Raises ClusterError."""
@@ -237,7 +264,9 @@ def load_plan(directory: Path) -> Plan:
         document = load_json(read_file(path, MAX_FILE_BYTES))
         spec = {**document["spec"], "names": tuple(document["spec"].get("names", ()))}
         nodes = tuple(NodePlan(**node) for node in document["nodes"])
-        return Plan(ClusterSpec(**spec), nodes, document.get("cluster_id", ""))
+        deleted = tuple(NodePlan(**node) for node in document.get("deleted", ()))
+        names = {key: document.get(key, "") for key in ("cluster_id", "joining", "leaving")}
+        return Plan(ClusterSpec(**spec), nodes, deleted=deleted, **names)
     except OSError as error:
         if is_incomplete(directory):
             raise NoCluster(

@@ -3,7 +3,7 @@
 import json
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from raftsim.base import log_markers
 from raftsim.local_cluster import action_log
+from raftsim.local_cluster.atomic_files import write_atomically
 from raftsim.local_cluster.cluster_spec import Plan
 
 ROLE: Final = "role"  # `detail` is the server's new role
@@ -52,30 +53,49 @@ class HistoryEvent:
 def read_history(directory: Path, plan: Plan) -> list[HistoryEvent]:
     """Return the cluster's full history in chronological order."""
     events = [HistoryEvent(one.time, one.what, one.node, step=one.step) for one in action_log.read(directory)]
-    for node in plan.nodes:
-        for name in _LOGS:
-            events += _read_log(directory / node.name / name, node.name)
+    for node in plan.all_nodes:
+        for path in _logs_of(directory, node.name):
+            events += _read_log(path, node.name)
     return sorted(events, key=lambda event: event.time)
 
 
 def incomplete_logs(directory: Path, plan: Plan) -> list[str]:
     """Return the servers whose logs don't go back to their first start, which is logged once they're ready."""
     first_starts = {one.node: one.time for one in reversed(action_log.read(directory)) if one.what == action_log.START}
-    started = [node.name for node in plan.nodes if node.name in first_starts]
-    return [name for name in started if _first_time(directory / name) > first_starts[name]]
+    started = [node.name for node in plan.all_nodes if node.name in first_starts]
+    return [name for name in started if _first_time(_logs_of(directory, name)) > first_starts[name]]
 
 
 def rotate_log(directory: Path) -> None:
     """Rotate the log in a server's directory, and keep the events from the log that this deletes. Raises OSError."""
     kept, previous, current = (directory / name for name in _LOGS)
-    timed = (line for line in _lines(previous) if re.match(_TIME, line))
-    # The first line shows `incomplete_logs` how far back the events go.
-    text = next(timed, "") + "".join(line for line in timed if _is_worth_keeping(line))
     with kept.open("a", encoding="utf-8") as file:
-        file.write(text)
+        file.write(_events_in([previous]))
     if kept.stat().st_size > MAX_KEPT_BYTES:
         kept.unlink()
     current.replace(previous)
+
+
+def archive_logs(directory: Path, name: str) -> None:
+    """Keep the events from the logs of a server whose directory is about to be deleted. Raises OSError."""
+    if not (archive := _archive(directory, name)).exists():
+        archive.parent.mkdir(exist_ok=True)
+        write_atomically(archive, _events_in(_logs_of(directory, name)))
+
+
+def _archive(directory: Path, name: str) -> Path:
+    return directory / "history" / f"{name}.log"
+
+
+def _logs_of(directory: Path, name: str) -> list[Path]:
+    archive = _archive(directory, name)
+    return [archive] if archive.exists() else [directory / name / log for log in _LOGS]
+
+
+def _events_in(logs: Sequence[Path]) -> str:
+    timed = (line for path in logs for line in _lines(path) if re.match(_TIME, line))
+    # The first line shows `incomplete_logs` how far back the events go.
+    return next(timed, "") + "".join(line for line in timed if _is_worth_keeping(line))
 
 
 def _is_worth_keeping(line: str) -> bool:
@@ -83,9 +103,9 @@ def _is_worth_keeping(line: str) -> bool:
     return not is_workload and any(pattern.match(line) for pattern in _LINES.values())
 
 
-def _first_time(directory: Path) -> float:
-    for name in _LOGS:
-        for line in _lines(directory / name):
+def _first_time(logs: Sequence[Path]) -> float:
+    for path in logs:
+        for line in _lines(path):
             if match := re.match(_TIME, line):
                 with suppress(ValueError):
                     return datetime.fromisoformat(match[1]).timestamp()
@@ -162,10 +182,10 @@ def membership(detail: str) -> Membership | None:
 
 def was_member(directory: Path, plan: Plan, name: str, before_index: int) -> bool:
     """Return whether the history shows that a server was a member before a log index."""
-    node = next(node for node in plan.nodes if node.name == name)
+    node = next(node for node in plan.all_nodes if node.name == name)
     if node in plan.initial_nodes:  # A start is logged once the initial servers have formed the cluster.
         return any(action.what == action_log.START and action.node == name for action in action_log.read(directory))
-    ids = {node.name: node.id for node in plan.nodes}
+    ids = {node.name: node.id for node in plan.all_nodes}
     logged_by: defaultdict[Membership, set[str]] = defaultdict(set)
     for event in read_history(directory, plan):
         logged = membership(event.detail) if event.what == MEMBERS else None

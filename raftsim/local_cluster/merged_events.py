@@ -166,7 +166,7 @@ class MergedEvents:
 
     def _listen(self, node: ClusterNode) -> None:
         """Queue a server's events whenever it's running."""
-        while not self._stopped.wait(WINDOW_S):
+        while not self._stopped.wait(WINDOW_S) and node.plan.name in self._cluster.nodes:
             if node.state() != RUNNING:
                 continue
             with suppress(OSError, HTTPException, ValueError):  # the server has stopped or is starting

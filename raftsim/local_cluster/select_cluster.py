@@ -1,4 +1,7 @@
-"""Choose the cluster that a command acts on."""
+"""Choose the cluster that a command acts on: the named one, the one at the shell's address, the only one, or `default`.
+
+The exceptions protect scripts that were written for `default`, whatever other clusters exist when they run.
+"""
 
 from collections.abc import Sequence
 from enum import Enum, auto
@@ -17,8 +20,8 @@ _NOMAD_ONLY: Final = ("NOMAD_ADDR",)
 class Purpose(Enum):
     USE = auto()
     WIPE = auto()  # A script that was written for `default` must not delete another cluster's data.
-    START = auto()  # Scripts rely on this to create `default` next to other clusters, and to restart a drill.
-    CREATE = auto()
+    START = auto()  # This means `default`, except during a drill, whose repair may be to start its servers.
+    CREATE = auto()  # a start with options, which can't apply to a drill
     DESTROY = auto()  # This never infers a cluster, so that a cleanup script can't delete the wrong one.
 
 
@@ -40,7 +43,7 @@ def select_name(name: str | None, address_variables: Sequence[str], purpose: Pur
     if drill := _only([other for other in drills if other in at_address]):
         return drill
     if purpose is Purpose.START:
-        return _only(drills) or _only(names) or DEFAULT_NAME
+        return _only(drills) or DEFAULT_NAME
     if purpose is Purpose.WIPE and DEFAULT_NAME in names:
         return _default_for_deletion(address_variables)
     if len(at_address) > 1 and DEFAULT_NAME not in at_address:

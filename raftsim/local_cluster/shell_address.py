@@ -20,7 +20,8 @@ def address_variable(address_variables: Sequence[str]) -> str:
 def clusters_at_address(address_variables: Sequence[str]) -> list[str]:
     """Return the names of the clusters with a server at the address in the first of these variables that's set.
 
-    Stopped clusters often share the default ports, so only those that ran most recently are returned.
+    Stopped clusters often share the default ports, so only those that ran most recently are returned. A deleted
+    server's address still counts, so that removing it doesn't point the next command at another cluster.
     """
     ports = _ports(address_variables)
     activity = {name: _activity(name) for name in cluster_names() if _has_server_at(name, ports)}
@@ -39,6 +40,11 @@ def is_address_elsewhere(name: str, address_variables: Sequence[str]) -> bool:
     if at_address := clusters_at_address(address_variables):
         return name not in at_address
     return bool(_nodes(name))
+
+
+def points_at(node: NodePlan, address_variables: Sequence[str]) -> bool:
+    """Return whether the shell's address is this server's."""
+    return node.http_port in _ports(address_variables)
 
 
 def _ports(address_variables: Sequence[str]) -> set[int]:
@@ -61,6 +67,6 @@ def _activity(name: str) -> tuple[bool, float]:
 
 def _nodes(name: str) -> Sequence[NodePlan]:
     try:
-        return load_plan(cluster_dir(name)).nodes
+        return load_plan(cluster_dir(name)).all_nodes
     except ClusterError:
         return []

@@ -129,6 +129,8 @@ class ScenarioFromLog(RecordedSteps):
                 return  # a scenario's servers are already running when it starts
         elif event.what in (Stop.name, Crash.name, Wipe.name):
             self._up.discard(name)
+        if name not in self._known and event.what in (*_VERBS, action_log.RESTART):
+            return  # A scenario only has the servers that have joined.
         if event.what == history.REQUEST:
             yield from self._request(event)
         elif event.what == history.RECOVERY:

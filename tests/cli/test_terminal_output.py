@@ -100,7 +100,7 @@ def test_live_cluster_output_fits_80_columns(tmp_path: Path) -> None:
         assert len(table.splitlines()) == 5
         assert "quorum lost" in verdict
         piped = run("cluster", "status", RAFTSIM_HOME=home, COLUMNS="40").out
-        assert [len(line.split()) for line in piped.splitlines()] == [10] * 5
+        assert [len(line.split()) for line in piped.splitlines()] == [11] * 5
     finally:
         run("cluster", "destroy", RAFTSIM_HOME=home)
 

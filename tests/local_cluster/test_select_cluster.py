@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from raftsim.agent.process import ProcessId
-from raftsim.local_cluster.cluster_spec import ClusterSpec, make_plan
+from raftsim.local_cluster.cluster_spec import ClusterSpec, load_plan, make_plan
 from raftsim.local_cluster.errors import ClusterError, NoCluster
 from raftsim.local_cluster.select_cluster import Purpose, select_cluster, select_name
 from raftsim.local_cluster.state_dir import cluster_dir
@@ -73,6 +73,17 @@ def test_default_is_selected_if_no_other_cluster_is_at_the_address(monkeypatch, 
     create("default", 8000)
     monkeypatch.setenv("NOMAD_ADDR", address)
     assert {selected(purpose) for purpose in Purpose} == {"default"}
+
+
+def test_start_never_infers_a_cluster():
+    shutil.rmtree(cluster_dir("demo"))
+    assert (selected(Purpose.USE), selected(Purpose.START)) == ("drill", "default")
+
+
+def test_address_of_a_deleted_server_still_selects_its_cluster():
+    create("default", 8000)
+    load_plan(cluster_dir("drill")).without("n2").save(cluster_dir("drill"))
+    assert selected(Purpose.USE) == "drill"
 
 
 def test_wipe_follows_the_address_if_there_is_no_default():

@@ -1,19 +1,17 @@
 """`raftsim cluster`: starts, stops, and injects faults into local clusters, which run in the background."""
 
 import os
-import shutil
 import sys
 import warnings
 from typing import Any
 
 import click
 
-from raftsim.base.errors import Failure, failing
+from raftsim.base.errors import failing
 from raftsim.cli.arguments import cluster_arguments
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, option
 from raftsim.cli.commands.cluster_shared import (
     name_option,
-    node_argument,
     open_cluster,
 )
 from raftsim.cli.printing.cluster_notices import show_selection
@@ -21,13 +19,14 @@ from raftsim.cli.printing.cluster_output import export_line
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.results import INDENT
 from raftsim.cli.printing.tables import escaped, show_json
-from raftsim.cli.printing.terminal import is_terminal, role_style, show
+from raftsim.cli.printing.terminal import Style, is_terminal, role_style, show
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_lock import on_wait
 from raftsim.local_cluster.destroy import destroy_cluster, servers_of
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.select_cluster import Purpose, select_name
+from raftsim.local_cluster.server_views import server_views
 from raftsim.local_cluster.state_dir import cluster_dir, existing_cluster
 from raftsim.products.registry import ADDRESS_VARIABLES
 
@@ -42,6 +41,7 @@ _STATUS_COLUMNS = {
     "Commit": "commit_index",
     "Applied": "applied_index",
     "Member": "membership",
+    "Config": "config_index",
 }
 
 
@@ -65,6 +65,8 @@ def _show_wait(name: str) -> None:
         "link": Lazy(
             "raftsim.cli.commands.cluster_link_faults:link", "Cut, delay, or degrade the links between servers"
         ),
+        "list": Lazy("raftsim.cli.commands.cluster_list:list_clusters", "List the local clusters"),
+        "logs": Lazy("raftsim.cli.commands.cluster_logs:logs", "Print the servers' logs, merged by time"),
         "partition": Lazy(
             "raftsim.cli.commands.cluster_link_faults:partition", "Partition the network into groups of servers"
         ),
@@ -90,10 +92,13 @@ def status(*, name: str | None, as_json: bool) -> None:
     On a terminal, it ends with the verdict of 'raftsim why', and the next step if the cluster isn't healthy.
 
     The table lists each server's process, addresses, role, log indexes, and membership. If it doesn't fit the terminal,
-    the Applied, Pid, and Commit columns are omitted in that order. Piped output always has every column.
+    the Applied, Pid, RPC, and HTTP columns are omitted in that order. Piped output always has every column.
 
     The Member column ('membership' in JSON) is voter, non-voter, removed, none (not known to have joined), or unknown
     (no majority confirms a committed configuration).
+
+    Each server reports its own Commit index, and the index of its own configuration in Config ('config_index' in JSON).
+    While a server's voters differ from the committed ones, a Voters column lists them. JSON always has the 'voters'.
 
     Injected faults are listed below the table. Piped output keeps one line per server, and gets a last column, Faults,
     while any are in effect. In JSON, each server has the 'faults' that involve it.
@@ -101,20 +106,25 @@ def status(*, name: str | None, as_json: bool) -> None:
     local = open_cluster(name)
     statuses, faults = local.status(), faults_in_effect(local)
     involving = [[fault for fault in faults if status.name in fault.servers] for status in statuses]
+    views = server_views(local.plan, statuses)
     servers = [
-        status.plain() | {"faults": [fault.plain() for fault in own]}
-        for status, own in zip(statuses, involving, strict=True)
+        status.plain() | view._asdict() | {"faults": [fault.plain() for fault in own]}
+        for status, view, own in zip(statuses, views, involving, strict=True)
     ]
     if as_json:
         show_json(servers)
         return
     headings = list(_STATUS_COLUMNS)
     rows = [[_status_cell(key, server[key]) for key in _STATUS_COLUMNS.values()] for server in servers]
+    if any(view.voters_differ for view in views):
+        headings.append("Voters")
+        for row, view in zip(rows, views, strict=True):
+            row.append(Cell(escaped(",".join(view.voters or ())) if view.voters_differ else "", Style.WARNING))
     if faults and not is_terminal(sys.stdout):
         headings.append("Faults")
         for row, own in zip(rows, involving, strict=True):
             row.append(Cell(escaped("; ".join(fault.describe() for fault in own)), None))
-    print(fitted_table(rows, headings=[headings], empty="-", optional=("Applied", "Pid", "Commit")))
+    print(fitted_table(rows, headings=[headings], empty="-", optional=("Applied", "Pid", "RPC", "HTTP")))
     if not is_terminal(sys.stdout):
         return
     if faults:
@@ -182,19 +192,3 @@ def env(*, name: str | None) -> None:
     line = export_line(local.environment(local.entry_point().http_address))
     # The shell passes the paths on unchanged, so they need the file system's encoding.
     sys.stdout.buffer.write(os.fsencode(f"{line}\n"))
-
-
-@cluster.command("logs", ("Show the leader's log", "raftsim cluster logs leader"))
-@name_option
-@node_argument
-def logs(*, name: str | None, node: str) -> None:
-    """Print a server's log.
-
-    NODE is a server name, 'leader', or 'follower'.
-    """
-    path = open_cluster(name).select(node).log_path
-    try:
-        with path.open(encoding="utf-8", errors="replace") as log:
-            shutil.copyfileobj(log, sys.stdout)
-    except FileNotFoundError:
-        raise Failure(f"{node} has no log yet") from None

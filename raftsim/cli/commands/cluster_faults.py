@@ -15,9 +15,7 @@ from raftsim.cli.commands.cluster_shared import (
     show_no_effect,
     warn_of_optional_key,
 )
-from raftsim.cli.printing.cluster_notices import advise
-from raftsim.cli.printing.cluster_output import cluster_command, peer_options
-from raftsim.cli.printing.results import suggestion
+from raftsim.cli.printing.cluster_output import cluster_command
 from raftsim.cli.printing.tables import show_hint
 from raftsim.faults.catalog import STEP_FAULTS
 from raftsim.faults.fault import Needs
@@ -29,7 +27,6 @@ from raftsim.local_cluster.clear_faults import clear_faults
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.local_faults import LocalFaults
 from raftsim.local_cluster.select_cluster import Purpose
-from raftsim.local_cluster.shell_address import clusters_at_address
 
 
 def _derived_commands() -> dict[str, Lazy]:
@@ -48,7 +45,13 @@ def _derived_commands() -> dict[str, Lazy]:
     "node",
     cls=GoGroup,
     aliases={"crash": "kill", "power_off": "power-off", "freeze": "pause", "reboot": "restart"},
-    lazy=_derived_commands(),
+    lazy={
+        "add": Lazy("raftsim.cli.commands.cluster_resize:add", "Start an additional server with an empty disk"),
+        "remove": Lazy(
+            "raftsim.cli.commands.cluster_resize:remove", "Remove a server from the cluster, and delete its files"
+        ),
+        **_derived_commands(),
+    },
 )
 def node_group() -> None:
     """Break or repair a single server. NODE is a server name, 'leader', 'follower' (a random one), or 'follower:N'."""
@@ -115,23 +118,6 @@ def restart(*, name: str | None, node: str, wait: bool) -> None:
     explain_blocked_bootstrap(local)
     if wait:
         await_caught_up(local, server)
-
-
-@node_group.command("add", ("Start a fourth server", "raftsim cluster node add"))
-@name_option
-def add(*, name: str | None) -> None:
-    """Start an additional server with an empty disk.
-
-    The new server waits until you add it to the Raft configuration.
-    """
-    local = open_cluster(name)
-    node = local.add()
-    warn_of_optional_key(local)
-    if local.directory.name not in clusters_at_address(["NOMAD_ADDR"]):
-        advise("First, point your shell at this cluster", f'eval "$({cluster_command(local.directory, "env")})"')
-    print(f"Started {node.name}  http {node.http_address}  rpc {node.rpc_address}")
-    add_peer = f"raftsim operator raft add-peer {peer_options(node)}"
-    print(suggestion("To add it to the cluster, run", add_peer))
 
 
 @_node_command("wipe", "Simulate losing a server's disk", "n2")

@@ -23,9 +23,9 @@ from raftsim.cli.printing.terminal import Style, is_terminal, show, styled
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_lock import cluster_lock
 from raftsim.local_cluster.cluster_spec import ClusterSpec, is_incomplete
+from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.destroy import empty_cluster
 from raftsim.local_cluster.live_view import link_live_view
-from raftsim.local_cluster.replaced_servers import replaced_servers
 from raftsim.local_cluster.select_cluster import Purpose, select_name
 from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_names
 from raftsim.products.programs import adapter_of
@@ -42,10 +42,7 @@ _LEADER_WAIT_S = 30.0
 @option(
     "name",
     value="NAME",
-    help=(
-        "The cluster name. Default: the cluster of a running drill, then the only cluster if there's just one, "
-        "otherwise 'default'. With options that configure a cluster, the default is always 'default'."
-    ),
+    help="The cluster name. Default: 'default', or a running drill's cluster if you pass no other options.",
 )
 @option("nodes", value="N", type=int, help="Number of servers. Default: 3.")
 @option("http-port", value="PORT", type=int, help="The first HTTP port, or 0 for any free ports. Default: 4646.")
@@ -70,7 +67,8 @@ def start(*, name: str | None, **settings: Any) -> None:
     The cluster is created the first time you start it, and you can't change its options afterward. The servers listen
     on 127.0.0.1. The first server uses the ports you specify, and each additional server adds 10 to them.
 
-    A server that you removed and replaced stays down.
+    A server that you removed stays down, once a majority has stored its removal. One that autopilot removed starts and
+    is added back. An interrupted 'cluster node add -voter' or 'cluster node remove' is completed or undone.
     """
     if settings["data_dir"]:
         settings["data_dir"] = str(Path(settings["data_dir"]).absolute())
@@ -92,7 +90,7 @@ def start(*, name: str | None, **settings: Any) -> None:
             if local.owner() and DEFAULT_NAME not in cluster_names():
                 advise("For a cluster that keeps its data, run", "raftsim cluster start -http-port=0 -rpc-port=0")
             warn_of_unfinished_recovery(local)
-            started = _start_servers(local)
+            started = local.start() if is_new else _start_servers(local)
         except BaseException:
             if is_new:
                 local.destroy()
@@ -102,6 +100,8 @@ def start(*, name: str | None, **settings: Any) -> None:
         print(f"    {node.name:<3} http {node.http_address}  rpc {node.rpc_address}")
     warn_of_optional_key(local)
     leader = local.await_leader(_LEADER_WAIT_S)
+    if leader and _settle_membership(local, leader, started):
+        leader = local.await_leader(_LEADER_WAIT_S)
     if leader is None:
         explain_blocked_bootstrap(local)
         raise Failure(
@@ -139,11 +139,34 @@ def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalClu
 
 
 def _start_servers(local: LocalCluster) -> list[str]:
-    replaced = replaced_servers(local)
-    for name in replaced:
+    from raftsim.local_cluster.removed_servers import removed_servers  # noqa: PLC0415 - a new cluster doesn't need it
+
+    removed = removed_servers(local)
+    for name in removed:
         command = cluster_command(local.directory, "node start", name)
-        advise(f"{name} stays down, because it was replaced. To start it anyway, run", command)
-    return local.start_stopped(skip=replaced)
+        advise(f"{name} stays down, because it was removed. To start it anyway, run", command)
+    return local.start_stopped(skip=removed)
+
+
+def _settle_membership(local: LocalCluster, leader: NodeStatus, started: list[str]) -> bool:
+    """Finish interrupted changes, and add back the servers that autopilot removed. Return whether there may be any."""
+    members = {server["id"] for server in leader.raft["configuration"]["servers"]} if leader.raft else set()
+    plan = local.plan
+    outsiders = [node.name for node in plan.nodes if node.name in started and node.id not in members]
+    if plan.spec.program or not (outsiders or plan.joining or plan.leaving or plan.deleted):
+        return False
+    from raftsim.cli.commands.cluster_resize import resizer  # noqa: PLC0415 - most starts don't need it
+
+    changes = resizer(local)
+    changes.finish_changes()
+    if plan.joining in local.nodes:
+        print(f"==> Finished adding {plan.joining} as a voter")
+    if plan.leaving and not local.plan.leaving:
+        print(f"==> {'Cancelled' if plan.leaving in local.nodes else 'Finished'} the removal of {plan.leaving}")
+    for name in outsiders:
+        if name in local.nodes and changes.rejoin(name):
+            print(f"==> Added {name} back as a non-voter, because autopilot had removed it")
+    return True
 
 
 def _start_summary(local: LocalCluster, started: int) -> str:

@@ -59,6 +59,7 @@ def record(*, name: str | None, file: str) -> None:
     with failing(ClusterError, code=UNREACHABLE):
         directory = select_cluster(name, ADDRESS_VARIABLES)
         plan = load_plan(directory)
+        plan = Plan(plan.spec, plan.all_nodes)  # The deleted servers are part of the history.
         show_selection(directory, checks_address=name is None)
     if plan.spec.program:
         raise Failure(f"can only record raftsim servers, but this cluster runs {plan.spec.program}", code=BAD_INPUT)

@@ -6,10 +6,11 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
-from raftsim.cli.dashboard.actions import Action, Actions, NotApplicable, Outcome
+from raftsim.cli.dashboard.actions import Action, Actions, NotApplicable
 from raftsim.cli.dashboard.cluster_feed import ClusterFeed
 from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.shell_commands import Command
+from raftsim.local_cluster.api_requests import Outcome
 from raftsim.local_cluster.status_changes import Change
 
 MAX_PENDING_WRITES: Final = 16  # every other key runs one action at a time for each selection

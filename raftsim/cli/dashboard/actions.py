@@ -1,44 +1,27 @@
 """What each key does to the cluster, the command that does the same, and how its outcome is determined."""
 
-import json
 from collections.abc import Callable
-from contextlib import suppress
-from enum import StrEnum
-from http.client import HTTPException
 from itertools import count
 from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, PAUSED
 from raftsim.cli.dashboard.cluster_view import DOWN, ClusterView, ServerView
 from raftsim.cli.dashboard.keyboard import Key
-from raftsim.cli.dashboard.shell_commands import Command, cluster_command, curl_command, encode_body
+from raftsim.cli.dashboard.shell_commands import Command, cluster_command, curl_command
 from raftsim.cli.dashboard.write_check import WriteCheck
 from raftsim.faults.kinds.processes import Crash
+from raftsim.local_cluster.api_requests import Outcome, Result, change_request, removal_request, send
 from raftsim.local_cluster.cluster import LEADER, LocalCluster
 from raftsim.local_cluster.errors import ClusterError, FaultRejected
 from raftsim.local_cluster.local_faults import LocalFaults
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import FAILURES, ApiRequest, ProductNode
-from raftsim.local_cluster.replaced_servers import replaced_servers
+from raftsim.local_cluster.removed_servers import removed_servers
 from raftsim.ops.why.next_step import Kind
 from raftsim.products.programs import adapter_of
 
 WRITTEN_KEY: Final = "demo"
 _WRITTEN_ROUTE: Final = f"/v1/var/{WRITTEN_KEY}"
-_REQUEST_TIMEOUT_S: Final = 20.0  # longer than a server waits for the leader, so the server's verdict arrives first
-_REASON_BYTES: Final = 400
-
-
-class Outcome(StrEnum):
-    OK = "ok"
-    NO_EFFECT = "no effect"  # the cluster was already in the requested state
-    REFUSED = "refused"  # it failed, and certainly changed nothing
-    UNKNOWN = "unknown"  # it may or may not have taken effect
-
-
-class Result(NamedTuple):
-    outcome: Outcome
-    message: str
 
 
 class Action(NamedTuple):
@@ -137,7 +120,7 @@ class Actions:
     def _start_cluster(self, skip: list[str]) -> Result:
         try:
             cluster = self._reopened()
-            started = cluster.start_stopped(skip=skip or replaced_servers(cluster))
+            started = cluster.start_stopped(skip=skip or removed_servers(cluster))
         except ClusterError as error:
             return Result(Outcome.UNKNOWN, str(error))
         return Result(Outcome.OK, f"Started {', '.join(started) or 'no servers'}")
@@ -191,8 +174,7 @@ class Actions:
             except FAILURES as error:
                 raise NotApplicable(f"Can't look up {peer.name}'s ID: {error}. Try again.") from None
         else:
-            selector = "address" if peer.id == peer.rpc_address else "id"
-            request = ApiRequest("DELETE", f"/v1/operator/raft/peer?{selector}={peer.id}")
+            request = removal_request(peer)
         return self._over_http(f"Remove {peer.name}", node, request, f"Removed {peer.name} from the Raft configuration")
 
     def _add(self, view: ClusterView) -> Action:
@@ -202,8 +184,12 @@ class Actions:
         name = server.name
         node = self._cluster.nodes[_leader(view, f"Only a leader can add {name}.").name]
         if not server.membership.is_member:
-            return self._over_http(f"Add {name}", node, _change(server, "non-voter"), f"Added {name} as a non-voter")
-        return self._over_http(f"Promote {name}", node, _change(server, "voter"), f"Promoted {name} to a voter")
+            return self._over_http(
+                f"Add {name}", node, change_request(server.plan, "non-voter"), f"Added {name} as a non-voter"
+            )
+        return self._over_http(
+            f"Promote {name}", node, change_request(server.plan, "voter"), f"Promoted {name} to a voter"
+        )
 
     def _on_cluster(self, title: str, words: tuple[str, ...], function: Callable[[LocalFaults], str]) -> Action:
         def perform() -> Result:
@@ -219,47 +205,6 @@ class Actions:
     def _over_http(self, title: str, node: ClusterNode, request: ApiRequest, success: str) -> Action:
         command = curl_command(self._cluster, node, request)
         return Action(title, command, lambda: send(self._cluster, node, request, success))
-
-
-def send(
-    cluster: LocalCluster,
-    node: ClusterNode,
-    request: ApiRequest,
-    success: str,
-    on_success: Callable[[bytes], None] = lambda _: None,
-) -> Result:
-    """Send a request once. A failure is reported as refused only if the request provably had no effect."""
-    body = None if request.body is None else encode_body(request)
-    name = node.plan.name
-    try:
-        status, content, headers = node.send(
-            request.method, request.path, body, cluster.credentials, _REQUEST_TIMEOUT_S
-        )
-    except ConnectionRefusedError:
-        return Result(Outcome.REFUSED, f"{name} refused the connection")
-    except TimeoutError:
-        return Result(Outcome.UNKNOWN, f"no response from {name} within {_REQUEST_TIMEOUT_S:g} s")
-    except OSError, HTTPException, ValueError:
-        return Result(Outcome.UNKNOWN, f"lost the connection to {name}")
-    if status < 300:
-        on_success(content)
-        return Result(Outcome.OK, success)
-    stated = headers.get("X-Raft-Outcome")
-    is_refused = stated == Outcome.REFUSED if stated else status < 500 and status != 408
-    return Result(Outcome.REFUSED if is_refused else Outcome.UNKNOWN, _reason(content) or f"HTTP status {status}")
-
-
-def _reason(content: bytes) -> str:
-    """Return the message in an error response, which is either plain text or JSON."""
-    with suppress(ValueError, LookupError, TypeError):
-        return str(json.loads(content)["message"])
-    return " ".join(content[:_REASON_BYTES].decode(errors="replace").split())
-
-
-def _change(server: ServerView, op: str) -> ApiRequest:
-    plan = server.plan
-    id_field = {} if plan.id == plan.rpc_address else {"id": plan.id}
-    return ApiRequest("PUT", "/v1/raftsim/members", {"changes": [{"op": op, **id_field, "address": plan.rpc_address}]})
 
 
 def _peer_to_remove(view: ClusterView) -> ServerView:

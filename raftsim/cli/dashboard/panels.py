@@ -10,7 +10,6 @@ from typing import Final
 from rich.text import Text
 
 from raftsim.cli.dashboard.action_runner import Report
-from raftsim.cli.dashboard.actions import Outcome
 from raftsim.cli.dashboard.cluster_feed import MEMBERSHIP_LABELS, ROLE_LABELS, Event
 from raftsim.cli.dashboard.cluster_view import ClusterView
 from raftsim.cli.dashboard.drawing import KEY_STYLE, Canvas, highlight_keys
@@ -19,6 +18,7 @@ from raftsim.cli.dashboard.shell_commands import Command, wrap_command
 from raftsim.cli.printing.change_output import change_style
 from raftsim.cli.printing.terminal import Style, role_style
 from raftsim.cli.printing.verdict_output import HEALTH_STYLES
+from raftsim.local_cluster.api_requests import Outcome
 
 KEY_HELP: Final = {
     Key.KILL: "Kill the leader",

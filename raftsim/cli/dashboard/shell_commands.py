@@ -1,6 +1,5 @@
 """Builds the shell commands that do the same as the dashboard's keys. Each one works when pasted into a new shell."""
 
-import json
 import os
 import shlex
 import sys
@@ -10,6 +9,7 @@ from typing import Final
 
 from raftsim.agent.client_environment import reach_loopback
 from raftsim.cli.printing.cluster_output import name_options, script_off_path
+from raftsim.local_cluster.api_requests import encode_body
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.credentials import TOKEN
 from raftsim.local_cluster.local_node import ClusterNode
@@ -25,7 +25,7 @@ _CONTINUATION: Final = " \\"
 def cluster_command(cluster: LocalCluster, subcommand: str, *arguments: str) -> Command:
     """Return a `raftsim cluster` command, such as `node kill` with the argument `leader`."""
     home = [f"RAFTSIM_HOME={_path(state_dir())}"] if os.environ.get("RAFTSIM_HOME") else []
-    name = name_options(cluster.directory)
+    name = name_options(cluster.directory, subcommand)
     return (*home, program(), f"cluster {subcommand}", *name, *map(shlex.quote, arguments))
 
 
@@ -53,10 +53,6 @@ def curl_command(cluster: LocalCluster, node: ClusterNode, request: ApiRequest) 
 
 def api_url(cluster: LocalCluster, http_address: str) -> str:
     return f"{'https' if cluster.plan.spec.tls else 'http'}://{http_address}"
-
-
-def encode_body(request: ApiRequest) -> str:
-    return json.dumps(request.body, separators=(",", ":"))
 
 
 def wrap_command(command: Command, width: int) -> list[str]:

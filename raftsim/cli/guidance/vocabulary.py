@@ -31,6 +31,7 @@ PHRASES: Final = {
         "status",
         "list|show|get|describe cluster|status",
     ),
+    "cluster list": ("clusters", "list|ls clusters"),
     "cluster logs": ("log|logs|tail",),
     "cluster heal": (
         "reconnect|unisolate|unpartition|connect",

@@ -12,7 +12,7 @@ from raftsim.base import system
 from raftsim.cli.printing.results import announce
 from raftsim.cli.printing.terminal import is_terminal
 from raftsim.local_cluster.cluster_spec import NodePlan
-from raftsim.local_cluster.state_dir import cluster_names
+from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_names
 
 LIST_PEERS: Final = "raftsim operator raft list-peers"
 
@@ -40,14 +40,15 @@ def shell_setup(environment: Mapping[str, str], stream: TextIO) -> list[str]:
     return [*path_lines, export_line(environment)]
 
 
-def name_options(directory: Path) -> list[str]:
+def name_options(directory: Path, subcommand: str = "") -> list[str]:
     """Return the options that `raftsim cluster` needs to select the cluster in `directory`."""
-    return [] if len(cluster_names()) == 1 else [f"-name={directory.name}"]
+    is_implied = len(cluster_names()) == 1 and (subcommand != "start" or directory.name == DEFAULT_NAME)
+    return [] if is_implied else [f"-name={directory.name}"]
 
 
 def cluster_command(directory: Path, subcommand: str, *arguments: str) -> str:
     """Return a `raftsim cluster` command that acts on the cluster in `directory`."""
-    return " ".join(["raftsim cluster", subcommand, *name_options(directory), *arguments])
+    return " ".join(["raftsim cluster", subcommand, *name_options(directory, subcommand), *arguments])
 
 
 def peer_options(node: NodePlan) -> str:

@@ -21,9 +21,11 @@ _SGR_CODES: Final = {
     "red": 31,
     "green": 32,
     "yellow": 33,
+    "blue": 34,
     "magenta": 35,
     "cyan": 36,
 }
+_SERVER_COLORS: Final = ("cyan", "yellow", "green", "magenta", "blue", "red")
 _color_flags: set[str] = set()
 
 
@@ -103,7 +105,17 @@ def uses_color(stream: TextIO | None = None) -> bool:
 
 def styled(text: str, style: Style, stream: TextIO | None = None) -> str:
     """Return `text` with the escape codes for `style`, or unchanged if `stream` isn't colored."""
-    if not text or style is Style.FOLLOWER or not uses_color(stream):
+    return text if style is Style.FOLLOWER else _painted(text, style, stream)
+
+
+def in_server_color(text: str, position: int) -> str:
+    """Return `text` in the color that tells the server at this position from the others."""
+    rounds, color = divmod(position, len(_SERVER_COLORS))
+    return _painted(text, f"{'bold' if rounds % 2 else ''} {_SERVER_COLORS[color]}", None)
+
+
+def _painted(text: str, style: str, stream: TextIO | None) -> str:
+    if not text or not uses_color(stream):
         return text
     start = trusted_styles(f"\x1b[{';'.join(str(_SGR_CODES[word]) for word in style.split())}m")
     return start + text.replace(RESET, RESET + start) + RESET  # A nested style ends by resetting this one too.

@@ -15,6 +15,7 @@ from raftsim.local_cluster.cluster import READY_TIMEOUT_S, LocalCluster, leader_
 from raftsim.local_cluster.disks import Disks, read_disks
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.recovery_journal import Journal, delete_journal, load_journal, save_journal
+from raftsim.local_cluster.removed_servers import mark_removed
 from raftsim.local_cluster.stored_logs import StoredLog, can_elect
 from raftsim.ops.recovery.plan import RecoveryPlan, plan_recovery
 from raftsim.ops.recovery.steps import (
@@ -223,7 +224,7 @@ class Recovery:
         if earlier:
             journal = Journal(journal.survivor, earlier.recoveries, {**plan.members, **self._wanted(earlier, plan)})
         for name in self._removed(plan) - plan.members.keys():  # peers.json erases the log's removal records.
-            self._nodes[name].removal_path.touch()
+            mark_removed(self._nodes[name])
         save_journal(self._cluster.directory, journal)
         self._do(_peers_steps(plan))
         return journal

@@ -19,10 +19,11 @@ from raftsim.local_cluster.clear_faults import clear_faults
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import link_faults
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.cluster_status import Membership
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.link_fault_groups import CUT, LinkFaults
-from raftsim.local_cluster.stopped_members import stopped_members
+from raftsim.local_cluster.removed_servers import removed_servers
 from raftsim.scenario.interactive.recorded_steps import cluster_section
 from raftsim.scenario.interactive.repairs import RECOVER, REPAIR
 from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps
@@ -157,8 +158,14 @@ class LiveInteractiveSteps:
             self._faults.reload()
             if unresponsive:
                 raise Refused(f"no response from {listed(unresponsive)}. Restart it to clear its faults")
-        stopped = stopped_members(cluster) if scope == "all" else []
+        stopped = _stopped_members(cluster) if scope == "all" else []
         return run_until_complete(steps.repair(stopped, has_cleared=has_faults))
+
+
+def _stopped_members(cluster: LocalCluster) -> list[str]:
+    removed = removed_servers(cluster)
+    members = (status for status in cluster.status() if status.membership not in (Membership.REMOVED, Membership.NONE))
+    return [status.name for status in members if status.process == DEAD and status.name not in removed]
 
 
 def _fault_steps(step: Step, applied: Sequence[AnyFault | Repair], names: Sequence[str]) -> Iterator[tuple[str, Step]]:

@@ -63,7 +63,7 @@ def test_status_and_roles_follow_membership_changes() -> None:
     change("remove-peer", added)
     change("remove-peer", removed)
     expected = [removed["name"], "n4"]
-    wait_until(lambda: [row.split()[0] for row in ok("status").splitlines() if row.endswith("removed")] == expected)
+    wait_until(lambda: [row.split()[0] for row in ok("status").splitlines() if "removed" in row] == expected)
     assert ok("node", "kill", "follower") == f"Killed {member['name']}\n"
     assert {node["membership"] for node in nodes()} == {"unknown"}
 
@@ -126,7 +126,7 @@ def test_cluster_lifecycle(home: Path) -> None:
         assert node["term"] >= 1
         assert node["commit_index"] >= node["applied_index"] >= 1
     table = ok("status").splitlines()
-    assert " ".join(table[0].split()) == "Name Pid Process HTTP RPC Role Term Commit Applied Member"
+    assert " ".join(table[0].split()) == "Name Pid Process HTTP RPC Role Term Commit Applied Member Config"
     assert len(table) == 4
 
     first = ok("node", "kill", "leader").removeprefix("Killed ").strip()
@@ -169,7 +169,7 @@ def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
     http, rpc = free_base_ports(1)
     ok("start", "-name=one", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}", "-raft-protocol=3")
     assert get(f"127.0.0.1:{http}", "/v1/operator/raft/configuration")[0] == 200
-    assert ok("start").startswith("==> Cluster one: 1 server already up, state")  # the only one
+    assert ok("start", "-name=one").startswith("==> Cluster one: 1 server already up, state")
     message = error_of("start", "-name=two", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
     assert f"port {min(http, rpc)}" in message
     assert "raftsim cluster stop -name=one" in message

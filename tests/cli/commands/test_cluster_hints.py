@@ -101,7 +101,7 @@ def test_rolling_restart_that_introduces_a_key_says_how_to_require_it() -> None:
             config["server"].pop("encrypt", None)
             node.write_config(config | {"acl": {"enabled": has_acls}})
         if not has_acls:
-            ok("start")
+            ok("start", "-name=old")
     ok("node", "restart", "n1")
     warning = raftsim("cluster", "node", "restart", "n2").stderr
     assert "through n1 and" in warning
@@ -151,7 +151,7 @@ def test_start_warns_that_the_demo_is_temporary():
     with running("demo", *SMALL) as demo:
         demo.wait_for("Press Ctrl-C")
         refusal = error_of("stop")
-        warning = raftsim("cluster", "start").stderr
+        warning = raftsim("cluster", "start", f"-name={cluster_names()[0]}").stderr
         assert "deleted when the demo exits" in warning
         follow(warning)
         pids = [node["pid"] for node in nodes()]
@@ -168,7 +168,7 @@ def test_demo_does_not_delete_a_cluster_that_start_promised_to_keep(was_a_demo):
     LocalCluster.create(directory, ClusterSpec(1, http, rpc))
     if was_a_demo:
         (directory / "owner").write_text("1 0 00000000-0000-0000-0000-000000000000\n")  # from before a reboot
-    ok("start")
+    ok("start", f"-name={directory.name}")
     refused = raftsim("demo", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
     assert refused.returncode == 1
     assert nodes()[0]["role"] == "leader"
@@ -176,13 +176,13 @@ def test_demo_does_not_delete_a_cluster_that_start_promised_to_keep(was_a_demo):
     assert not directory.exists()
 
 
-def test_start_skips_a_removed_server_once_it_is_replaced():
+def test_start_skips_a_removed_server_and_says_how_to_start_it():
     ok("start", "-nodes=2", "-http-port=0", "-rpc-port=0")
     add_server()
     _, old, new = nodes()
     change_peers("remove-peer", f"-peer-id={old['id']}")
     ok("node", "stop", "n2")
-    assert "1 server started" in ok("start")
+    assert "started" not in ok("start").partition(", state in")[0]
 
     change_peers("promote-peer", f"-peer-id={new['id']}")
     ok("stop")

@@ -9,10 +9,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from raftsim.cli.dashboard.actions import Actions, NotApplicable, Outcome, send
+from raftsim.cli.dashboard.actions import Actions, NotApplicable
 from raftsim.cli.dashboard.cluster_view import ClusterView
 from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.shell_commands import cluster_command, program, wrap_command
+from raftsim.local_cluster.api_requests import Outcome, send
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
 from raftsim.local_cluster.errors import ClusterError

@@ -7,10 +7,10 @@ from itertools import product
 import pytest
 
 from raftsim.cli.dashboard.action_runner import Report
-from raftsim.cli.dashboard.actions import Outcome
 from raftsim.cli.dashboard.cluster_feed import Event
 from raftsim.cli.dashboard.drawing import ASCII, UNICODE, Canvas, Symbols
 from raftsim.cli.dashboard.layout import Frame, render, rows_of
+from raftsim.local_cluster.api_requests import Outcome
 from raftsim.local_cluster.injected_fault import InjectedFault
 from raftsim.local_cluster.status_changes import Change
 from tests.cli.dashboard.views import view_of

@@ -23,7 +23,7 @@ GUESSES = {
     "stop": "cluster stop",
     "cluster delete": "cluster destroy",
     "ps -a": "cluster status",
-    "cluster ls": "cluster status",
+    "cluster ls": "cluster list",
     "show cluster": "cluster status",
     "logs --tail 10 n1": "cluster logs n1",
     "show logs n2": "cluster logs n2",

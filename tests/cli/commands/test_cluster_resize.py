@@ -1,0 +1,211 @@
+"""Servers come and go by name, and the removed ones stay down."""
+
+import json
+import shutil
+
+import pytest
+
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import load_plan
+from raftsim.local_cluster.removed_servers import removed_servers
+from raftsim.local_cluster.resize import Resizer
+from raftsim.local_cluster.state_dir import cluster_dir
+from tests.agent.processes import raftsim
+from tests.cli.commands.test_cluster import error_of, nodes, ok
+from tests.local_cluster import conftest
+from tests.polling import wait_until
+
+pytestmark = pytest.mark.live
+home = conftest.home
+
+
+def start(servers, *options):
+    ok("start", f"-nodes={servers}", "-http-port=0", "-rpc-port=0", *options)
+    return opened()
+
+
+def opened():
+    return LocalCluster.open(cluster_dir("default"))
+
+
+def column(key):
+    return {node["name"]: node[key] for node in nodes()}
+
+
+def shell():
+    return {"NOMAD_ADDR": ok("env").strip().partition("=")[2]}
+
+
+class Killed(BaseException):
+    pass
+
+
+def interrupt(monkeypatch, owner, method, change):
+    """Run a change up to its first call of a method."""
+
+    def killed(*_):
+        raise Killed
+
+    with monkeypatch.context() as patch:
+        patch.setattr(owner, method, killed)
+        with pytest.raises(Killed):
+            change(Resizer(opened(), lambda *_: None))
+
+
+@pytest.mark.integration
+def test_cluster_grows_and_shrinks_and_is_recorded(tmp_path):
+    start(2)
+    assert raftsim("var", "put", "kept", "a=b", env=shell()).returncode == 0
+    *requests, added = ok("node", "add", "-voter").splitlines()
+    assert added.startswith("Added n3 as a voter")
+    assert all(line.startswith("curl -X PUT ") for line in requests)
+    assert ('"op":"non-voter"' in requests[0], '"op":"voter"' in requests[-1]) == (True, True)
+    assert column("membership") == dict.fromkeys(("n1", "n2", "n3"), "voter")
+
+    old = next(node for node in nodes() if node["role"] == "leader")
+    removal = raftsim("cluster", "node", "remove", "leader", env={"NOMAD_ADDR": f"http://{old['http_address']}"})
+    request, removed = removal.stdout.splitlines()
+    assert request.startswith("curl -X DELETE ")
+    assert f"/v1/operator/raft/peer?address={old['rpc_address']}" in request
+    assert removed == f"Removed {old['name']} and deleted its files"
+    assert "raftsim cluster env" in removal.stderr
+    assert not (cluster_dir("default") / old["name"]).exists()
+    assert ok("node", "remove", old["name"]) == f"No effect: {old['name']} is already deleted\n"
+
+    scenario = tmp_path / "recorded.yaml"
+    assert raftsim("record", f"-o={scenario}").returncode == 0
+    assert f"remove: {old['name']}" in scenario.read_text()
+    assert "promote: n3" in scenario.read_text()
+    assert raftsim("run", str(scenario)).returncode == 0
+
+    ok("stop")
+    assert "2 servers started" in ok("start")
+    assert raftsim("var", "get", "-item=a", "kept", env=shell()).stdout == "b"
+    assert ok("node", "add").startswith("Started n4 ")
+    ok("node", "remove", "n4")  # It never joined.
+    assert raftsim("record", f"-o={tmp_path / 'later.yaml'}").returncode == 0
+    assert raftsim("run", str(tmp_path / "later.yaml")).returncode == 0
+
+
+@pytest.mark.integration
+def test_removal_with_credentials_keeps_the_users_files(tmp_path):
+    data = tmp_path / "data"
+    start(1, "-raft-protocol=3", "-acl", "-tls", f"-data-dir={data}")
+    printed = ok("node", "add", "-voter")
+    assert (cluster_dir("default") / "token").read_text() not in printed
+    (data / "n1" / "notes").write_text("mine")
+    ok("node", "remove", "n1")
+    assert [path.name for path in (data / "n1").rglob("*") if path.is_file()] == ["notes"]
+    assert "need at least one voter" in error_of("node", "remove", "n2")
+    assert column("membership") == {"n2": "voter"}
+    assert load_plan(cluster_dir("default")).leaving == ""
+
+
+@pytest.mark.integration
+def test_start_finishes_or_undoes_an_interrupted_change(monkeypatch):
+    start(1)
+    interrupt(monkeypatch, LocalCluster, "_start", Resizer.add_voter)
+    assert "Finished adding n2" in ok("start")
+    assert column("membership") == {"n1": "voter", "n2": "voter"}
+
+    interrupt(monkeypatch, Resizer, "_send", lambda resizer: resizer.remove("n2"))
+    assert "Cancelled the removal of n2" in ok("start")
+    assert column("membership") == {"n1": "voter", "n2": "voter"}
+
+    interrupt(monkeypatch, Resizer, "_delete", lambda resizer: resizer.remove("n2"))
+    assert "Finished the removal of n2" in ok("start")
+    assert column("membership") == {"n1": "voter"}
+
+
+@pytest.mark.integration
+def test_same_command_continues_with_the_same_server(monkeypatch):
+    start(1)
+    interrupt(monkeypatch, Resizer, "_send", Resizer.add_voter)
+    assert "Added n2 " in ok("node", "add", "-voter")
+    old = opened().select("leader").plan.name
+    interrupt(monkeypatch, Resizer, "_delete", lambda resizer: resizer.remove("leader"))
+    assert f"Removed {old} " in ok("node", "remove", "leader")
+    assert len(nodes()) == 1
+
+
+@pytest.mark.integration
+def test_remaining_servers_bootstrap_again_once_all_are_wiped():
+    start(3)
+    ok("node", "remove", "n1")
+    for name in ("n2", "n3"):
+        ok("node", "wipe", name)
+    ok("start")
+    wait_until(lambda: column("membership") == {"n2": "voter", "n3": "voter"})
+
+
+def test_stopped_cluster_is_not_changed():
+    start(1)
+    ok("stop")
+    for arguments in (["add", "-voter"], ["remove", "n1"]):
+        assert "raftsim cluster start" in error_of("node", *arguments)
+    assert [*column("process")] == ["n1"]
+
+
+@pytest.mark.integration
+def test_removed_server_stays_down_once_a_majority_has_stored_its_removal(tmp_path):
+    local = start(3)
+    local.stop()
+    shutil.copytree(local.nodes["n2"].raft_dir, tmp_path / "before")
+    ok("start")
+    local.kill("n3")
+    removal = ("operator", "raft", "remove-peer", f"-peer-id={local.nodes['n3'].plan.id}")
+    wait_until(lambda: raftsim(*removal, env=shell()).returncode == 0)
+    assert removed_servers(local) == ["n3"]  # according to the running servers
+
+    local.stop()
+    local.nodes["n3"].removal_path.unlink()
+    local.nodes["n2"].raft_dir.rename(tmp_path / "after")
+    (tmp_path / "before").rename(local.nodes["n2"].raft_dir)
+    assert removed_servers(local) == []  # Only n1 has the removal.
+
+    shutil.rmtree(local.nodes["n2"].raft_dir)
+    (tmp_path / "after").rename(local.nodes["n2"].raft_dir)
+    assert "n3 stays down" in raftsim("cluster", "start").stderr
+    assert column("process") == {"n1": "running", "n2": "running", "n3": "dead"}
+
+    addition = ("operator", "raft", "add-peer", f"-peer-address={local.nodes['n3'].plan.rpc_address}")
+    wait_until(lambda: raftsim(*addition, env=shell()).returncode == 0)
+    assert "1 server started" in ok("start")
+
+
+@pytest.mark.integration
+def test_server_that_autopilot_removed_starts_and_rejoins():
+    local = start(3, "-autopilot")
+    local.stop()
+    for node in local.nodes.values():
+        node.configure({"raftsim.dead_after": "3s"})
+    ok("start")
+    local.kill("n3")
+    wait_until(lambda: local.status()[2].membership == "removed")
+    assert "Added n3 back" in ok("start")
+    wait_until(lambda: local.status()[2].membership.is_member)
+
+
+@pytest.mark.integration
+def test_status_shows_the_server_that_missed_its_removal():
+    local = start(3)
+    assert "Voters" not in ok("status")
+    local.isolate("n3")
+    removal = ("operator", "raft", "remove-peer", f"-peer-id={local.nodes['n3'].plan.id}")
+    wait_until(lambda: raftsim(*removal, env=shell()).returncode == 0)
+    wait_until(lambda: column("membership")["n3"] == "removed")
+    assert column("voters") == {"n1": ["n1", "n2"], "n2": ["n1", "n2"], "n3": ["n1", "n2", "n3"]}
+    indexes = column("config_index")
+    assert indexes["n1"] == indexes["n2"] > indexes["n3"]
+    assert [row.split()[11] for row in ok("status").splitlines()] == ["Voters", "-", "-", "n1,n2,n3"]
+
+
+def test_list_shows_every_cluster():
+    assert json.loads(ok("list", "-json")) == []
+    start(1)
+    cluster_dir("broken").mkdir()
+    listed = [(one["name"], one["selected"], one["running"]) for one in json.loads(ok("list", "-json"))]
+    rows = [row.split()[:4] for row in ok("list").splitlines()[1:]]
+    cluster_dir("broken").rmdir()
+    assert listed == [("broken", False, None), ("default", True, 1)]
+    assert rows == [["broken", "-", "persistent", "-"], ["default", "yes", "persistent", "1/1"]]
