@@ -7,6 +7,7 @@ doesn't model. That's negligible next to message delays of a few milliseconds, b
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
+from math import inf
 from statistics import median
 from typing import Final
 
@@ -114,8 +115,8 @@ def _without_converging(action: Action) -> Action:
     return replace(action, condition=replace(action.condition, clauses=others))
 
 
-def longest_outage(history: Iterable[Operation]) -> float:
-    """Return the longest gap between two responses.
+def longest_outage(history: Iterable[Operation], start_s: float = -inf, end_s: float = inf) -> float:
+    """Return the longest gap between two responses that begins in the given period.
 
     Clients stop while a scenario checks a history and then resume under new names, so each period is measured
     separately.
@@ -124,8 +125,8 @@ def longest_outage(history: Iterable[Operation]) -> float:
     for operation in history:
         if operation.returned is not None:
             response_times.setdefault(operation.process.rpartition("-")[0], []).append(operation.returned)
-    gaps = (after - before for times in response_times.values() for before, after in pairwise(sorted(times)))
-    return max(gaps, default=0.0)
+    gaps = (gap for times in response_times.values() for gap in pairwise(sorted(times)))
+    return max((after - before for before, after in gaps if start_s <= before < end_s), default=0.0)
 
 
 def _simulated(scenario: Scenario, seed: int) -> tuple[Report, int]:

@@ -3,6 +3,8 @@
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import pairwise
+from math import inf
 from typing import Final
 
 from raftsim.measure.fidelity import CLIENTS, GROUP, longest_outage
@@ -12,7 +14,7 @@ from raftsim.scenario.live.probes import with_probe_clients
 from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.model.conditions import Acked, Condition, Converged, OneLeader
 from raftsim.scenario.model.observed_state import ObservedState
-from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, Scenario, Step
+from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
 from raftsim.scenario.runner import run
 from raftsim.scenario.simulated.sim_target import SimTarget
@@ -23,6 +25,15 @@ from raftsim.scenario.steps.run_report import DURABILITY, PASS, Report
 from raftsim.server.faults.message_match import Comparison as NumberComparison
 
 FEW_CLIENTS: Final = replace(CLIENTS, count=4, rate=20.0)  # real products use far more CPU time per write
+_BETWEEN_TRIALS: Final = 0  # the line number of the step that precedes and follows each trial
+
+
+@dataclass(frozen=True, slots=True)
+class Trial:
+    """One pass through a scenario's steps: its total time without a leader, and its longest write downtime."""
+
+    no_leader_s: float
+    pause_s: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +50,7 @@ class RunSummary:
     pause_s: float
     lost: bool | None
     checked_reads: int = 0
+    trials: tuple[Trial, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,8 +70,11 @@ class _AllCaughtUp:
         return "a member hasn't caught up with the leader" if leader.holds(view) else leader.mismatch(view)
 
 
-def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[RunSummary, RunSummary]:
-    """Run a scenario in the simulator and on its product, while clients read and write. Return both summaries."""
+def run_both(scenario: Scenario, seed: int, slack: float, repeat: int = 1) -> tuple[RunSummary, RunSummary]:
+    """Run a scenario in the simulator and on its product, while clients read and write. Return both summaries.
+
+    Each of the two clusters goes through the steps `repeat` times.
+    """
     scenario = on_product(replace(resolve_vary(scenario, seed), varies={}), scenario.on)
     checks = [check for condition in scenario.expect for check in condition.final_checks]
     expect = scenario.expect
@@ -69,14 +84,11 @@ def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[RunSummary, R
     has_responses = Condition(
         "{the clients have received responses}", 0, (Acked(GROUP, NumberComparison(">=", 3), GROUP),)
     )
-    wait_for_responses = Step(0, GROUP, Until(has_responses, DEFAULT_WITHIN_S, None))
+    wait_for_responses = Step(_BETWEEN_TRIALS, GROUP, Until(has_responses, scenario.cluster.default_within_s, None))
+    steps = [replace(step, action=_replace_converged(step.action)) for step in scenario.steps]
     comparable = replace(
         scenario,
-        steps=(
-            wait_for_responses,
-            *(replace(step, action=_replace_converged(step.action)) for step in scenario.steps),
-            wait_for_responses,
-        ),
+        steps=(wait_for_responses, *(*steps, wait_for_responses) * repeat),
         clients=(*with_probe_clients(scenario).clients, FEW_CLIENTS),
         expect=expect,
     )
@@ -107,7 +119,23 @@ def _summarize(run_scenario: Callable[[OnOutput, OnState], Report]) -> RunSummar
     elif report.verdict == PASS:
         lost = False
     pause_s = longest_outage(report.histories.get(GROUP, []))
-    return RunSummary(report.verdict, report.problem, tuple(leaders), pause_s, lost, report.checked.linearizable_reads)
+    reads = report.checked.linearizable_reads
+    return RunSummary(report.verdict, report.problem, tuple(leaders), pause_s, lost, reads, trials_of(report))
+
+
+def trials_of(report: Report) -> tuple[Trial, ...]:
+    """Measure each trial that a run finished. An outage belongs to the trial in which it began."""
+    ends_s = [start_s for line, start_s in report.step_starts if line == _BETWEEN_TRIALS][1:]
+    if report.verdict == PASS:
+        ends_s[-1] = inf
+    outages = report.figures.outages or ()
+    return tuple(
+        Trial(
+            sum((outage.length_s for outage in outages if start_s <= outage.start_s < end_s), 0.0),
+            longest_outage(report.histories.get(GROUP, []), start_s, end_s),
+        )
+        for start_s, end_s in pairwise([-inf, *ends_s])
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,13 +151,13 @@ class ProductComparison:
 
 
 def compare_with_product(
-    scenario: Scenario, seeds: Sequence[int], slack: float, show_progress: Callable[[str], None]
+    scenario: Scenario, seeds: Sequence[int], slack: float, repeat: int, show_progress: Callable[[str], None]
 ) -> ProductComparison:
     """Run a scenario with each seed, both in the simulator and on its product's live servers."""
     comparison = ProductComparison({"simulated": [], "real": []}, [])
     for number, seed in enumerate(seeds, 1):
         show_progress(f"{scenario.name} on {scenario.cluster.product.name}: run {number} of {len(seeds)}")
-        for mode, summary in zip(comparison.runs, run_both(scenario, seed, slack), strict=True):
+        for mode, summary in zip(comparison.runs, run_both(scenario, seed, slack, repeat), strict=True):
             comparison.runs[mode].append(summary)
             if summary.reason:
                 comparison.failures.append((mode, seed, summary))

@@ -2,17 +2,20 @@
 
 import json
 from copy import deepcopy
+from pathlib import Path
 
 import pytest
 
 from raftsim.check import Operation
 from raftsim.cli.main import main
-from raftsim.measure import fidelity
+from raftsim.measure import fidelity, product_fidelity
 from raftsim.measure.fidelity import CLIENTS, NETWORK, Comparison, NotCompared, RunMetrics, longest_outage, measurable
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.conditions import OneLeader
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.basic_actions import Run, Until
+from raftsim.scenario.steps.run_context import OnOutput, OnState
 from raftsim.scenario.steps.run_report import VIOLATED, Report
 
 TEXT = (
@@ -86,6 +89,33 @@ def test_command_prints_medians_and_fails_on_mismatch(
     assert (len(plain["simulated"]), len(plain["live"]), len(plain["failures"])) == (2, 1, 1)
     assert main(["fidelity", "leader-crash", "-runs=1", "-seed=5"]) == 3
     assert "leader-crash: " in capsys.readouterr().err
+
+
+@pytest.mark.integration
+def test_each_repetition_is_a_trial(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
+    clusters = []
+
+    def live(scenario: Scenario, seed: int, _slack: float, output: OnOutput, _on_state: OnState) -> Report:
+        clusters.append(seed)
+        return run_simulated(scenario, seed + 100, output)
+
+    monkeypatch.setattr(product_fidelity, "run_live", live)
+    steps = "[{run: 1s}, {pause: leader, as: old}, {until: {leader: one, not: [old]}}, {resume: old}]"
+    (file := tmp_path / "silent.yaml").write_text(f"name: silent\nsteps: {steps}")
+    assert main(["fidelity", str(file), "-on=raftsim", "-runs=1", "-repeat=4", "-json"]) in {0, 1}
+    (document,) = json.loads(capsys.readouterr().out)
+    assert clusters == [1]
+    for (run,) in (document["simulated"], document["real"]):
+        assert len({trial["no_leader_s"] for trial in run["trials"]}) == 4
+        assert all(0.4 < trial["no_leader_s"] <= trial["pause_s"] < 2 for trial in run["trials"])
+        assert run["pause_s"] == max(trial["pause_s"] for trial in run["trials"])
+
+
+def test_repeat_requires_a_product(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["fidelity", "leader-crash", "-repeat=2"]) == 2
+    assert "-on=raftsim" in capsys.readouterr().err
 
 
 @pytest.mark.integration

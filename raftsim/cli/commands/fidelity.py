@@ -18,7 +18,7 @@ from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import Style, wrapped
 from raftsim.cli.signals import unwind_on_signals
 from raftsim.measure.fidelity import Comparison, NotCompared, compare
-from raftsim.measure.product_fidelity import RunSummary, compare_with_product
+from raftsim.measure.product_fidelity import RunSummary, Trial, compare_with_product
 from raftsim.products.registry import program_names
 from raftsim.scenario.live.on_product import impossible, on_product
 from raftsim.scenario.live.premises import skip_reason
@@ -43,6 +43,7 @@ FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "M
 @option(
     "on", value="PRODUCT", multiple=True, help=f"Compare with live {', '.join(program_names())}, or raftsim servers."
 )
+@number_option("repeat", 1, 100, default=1, help="With -on, go through the steps this many times on each cluster.")
 @number_option("seed", 0, 1 << 32, default=1, help="Seed for the first run.")
 @option(
     "slack",
@@ -53,7 +54,7 @@ FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "M
 )
 @option("json", dest="as_json", help="Output the measurements from every run as JSON.")
 def fidelity(
-    *, file: tuple[str, ...], runs: int | None, on: tuple[str, ...], seed: int, slack: float, as_json: bool
+    *, file: tuple[str, ...], runs: int | None, on: tuple[str, ...], repeat: int, seed: int, slack: float, as_json: bool
 ) -> int:
     """Compare the outages that clients see in simulated and live runs.
 
@@ -62,14 +63,17 @@ def fidelity(
     also include any delays on your machine, so run this command when it's idle.
 
     With -on, the simulation uses each product's timeouts and election rules. The table shows how many runs passed, the
-    sequence of leaders in one run, the median of the longest write downtime, how many reads were found to be
-    linearizable, and whether any acknowledged writes were lost.
+    sequence of leaders in one run, the medians of the time without a leader and of the longest write downtime, how
+    many reads were found to be linearizable, and whether any acknowledged writes were lost. A trial is one pass through
+    the steps. If they leave the cluster healthy, use -repeat to get more trials without starting more clusters.
 
     The exit code is 0 if all outages match within a factor of 1.5, 1 if any doesn't, 2 for an invalid file or option,
     and 3 if no run passed.
     """
     if on:
-        return _side_by_side(file, on, range(seed, seed + (runs or 3)), slack, as_json=as_json)
+        return _side_by_side(file, on, range(seed, seed + (runs or 3)), slack, repeat, as_json=as_json)
+    if repeat > 1:
+        raise Failure("-repeat requires -on. For raftsim's own servers, add -on=raftsim", code=BAD_INPUT)
     comparisons = []
     runs = runs or 30
     with Progress() as progress:
@@ -108,7 +112,9 @@ def _to_json(comparison: Comparison) -> dict[str, Any]:
     return document | {"ratios": {figure: comparison.ratio(figure) for figure in FIGURES}, "failures": failures}
 
 
-def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: float, *, as_json: bool) -> int:
+def _side_by_side(
+    files: Sequence[str], on: Sequence[str], seeds: range, slack: float, repeat: int, *, as_json: bool
+) -> int:
     """Compare each scenario on each product, and return the exit code.
 
     If a product can't run a scenario, a note below the table explains why.
@@ -126,7 +132,7 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
             name = scenario.name
             product = scenario.cluster.product.name
             skipped = skip_reason(scenario)
-            comparison = compare_with_product(scenario, () if skipped else seeds, slack, progress.show)
+            comparison = compare_with_product(scenario, () if skipped else seeds, slack, repeat, progress.show)
             runs_by_mode = comparison.runs
             for mode, seed, outcome in comparison.failures:
                 has_failed = True
@@ -138,27 +144,29 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
                 {"name": name, "on": product, "impossible": impossible(scenario), "skipped": skipped, **runs}
             )
             rows += [(name, product, mode, *_cells(results)) for mode, results in runs_by_mode.items() if results]
-            pauses = [_pause_s(results) for results in runs_by_mode.values()]
+            pauses = [_medians(results).pause_s for results in runs_by_mode.values()]
             if all(pauses):
                 ratios.append(max(pauses) / min(pauses))
     if as_json:
         show_json(documents)
     else:
         table = fitted_table(
-            rows, headings=[("Scenario", "On", "Mode", "Passed", "Leaders", "Downtime", "Reads", "Lost")]
+            rows, headings=[("Scenario", "On", "Mode", "Passed", "Leaders", "No leader", "Downtime", "Reads", "Lost")]
         )
         print("\n".join([table, *map(wrapped, notes)]))
     return INCONCLUSIVE if not ratios else int(has_failed or max(ratios) > MAX_RATIO)
 
 
-def _pause_s(runs: Sequence[RunSummary]) -> float:
-    """Return the median write downtime of the passing runs, or 0 if none passed."""
-    return median([run.pause_s for run in runs if not run.reason] or [0.0])
+def _medians(runs: Sequence[RunSummary]) -> Trial:
+    """Return the medians over the trials of the passing runs, or zeros if none passed."""
+    trials = [trial for run in runs if not run.reason for trial in run.trials] or [Trial(0.0, 0.0)]
+    return Trial(median(trial.no_leader_s for trial in trials), median(trial.pause_s for trial in trials))
 
 
 def _cells(runs: Sequence[RunSummary]) -> tuple[str, ...]:
     passed = [run for run in runs if not run.reason]
-    pause_s = _pause_s(runs)
+    medians = _medians(runs)
+    times = [f"{seconds:.2f} s" if passed else "unknown" for seconds in (medians.no_leader_s, medians.pause_s)]
     if any(run.lost for run in runs):
         lost = "writes"
     elif len(passed) == len(runs):
@@ -169,4 +177,4 @@ def _cells(runs: Sequence[RunSummary]) -> tuple[str, ...]:
         lost = "unknown"
     reads = sum(run.checked_reads for run in runs)
     leaders = " ".join((passed or runs)[0].leaders)
-    return f"{len(passed)} of {len(runs)}", leaders, f"{pause_s:.1f} s" if passed else "unknown", str(reads), lost
+    return f"{len(passed)} of {len(runs)}", leaders, *times, str(reads), lost
