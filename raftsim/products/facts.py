@@ -54,6 +54,7 @@ class Product:
     # If true, a follower refuses to vote until its own election timeout expires, so failover waits for the slowest
     # follower in a majority. Heartbeats don't reset that timeout.
     own_timeout: bool = False
+    initial_timeout_multiplier: int = 1  # the factor for a follower's timeouts just after it starts
     leader_lease: bool = False  # whether a leader steps down after half an election timeout without a quorum
     leader_setup_s: float = 0.0  # how long a new leader typically takes before it serves clients
     member_wait_s: float = 0.0  # how long a new leader waits for unresponsive members before it serves clients

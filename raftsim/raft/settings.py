@@ -21,6 +21,8 @@ class Settings:
     stickiness: bool = True  # reject vote requests while in contact with the leader (dissertation 4.2.3)
     # As in hashicorp/raft, heartbeats don't restart a follower's timer, and it rejects votes until that has expired.
     own_timeout: bool = False
+    # With `own_timeout`, the factor for a follower's timeouts just after it restarts or joins, as in Vault.
+    initial_timeout_multiplier: int = 1
     leader_lease: bool = False  # step down after half an election timeout without a quorum, as in hashicorp/raft
     lease_reads: bool = False  # serve reads without a heartbeat round while holding a lease (leases.py)
     max_clock_drift: float = 0.01  # maximum fraction by which one server's clock may run faster than another's
@@ -71,6 +73,12 @@ class Settings:
     @property
     def fails_over_fast(self) -> bool:
         return self.fast_failover and self.pre_vote
+
+    @property
+    def initial_timeouts_s(self) -> float:
+        """The longest time after a start for which a server multiplies its timeouts, or 0 if it never does."""
+        applies = self.own_timeout and self.initial_timeout_multiplier > 1
+        return self.initial_timeout_multiplier * self.election_timeout_max_s if applies else 0.0
 
     @property
     def lease_s(self) -> float:

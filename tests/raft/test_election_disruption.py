@@ -6,7 +6,7 @@ import pytest
 
 from raftsim.raft.config import Server, initial, of
 from raftsim.raft.log import HardState
-from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
+from raftsim.raft.messages import Append, AppendReply, Message, TimeoutNow, Vote, VoteReply
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.raft.settings import Settings
 from raftsim.raft.vote_refusals import HEARS_LEADER
@@ -309,6 +309,37 @@ def test_own_timeout_rejects_votes_until_timer_expires() -> None:
     host.time_out()
     host.receive(Vote(2, "c", "a", 1, 0))
     assert host.only(VoteReply).granted
+
+
+AS_VAULT = replace(OWN_TIMEOUT, initial_timeout_multiplier=3)
+
+
+def test_restarted_follower_keeps_its_leader_until_its_initial_timeouts_end() -> None:
+    host = server(hard=HardState(1), settings=AS_VAULT)
+    end = host.raft.initial_timeouts_end
+    assert 1.5 <= host.raft.deadline <= end <= 3
+    host.time.now = host.raft.deadline - 1.49
+    host.receive(Append(1, "b", "a", 1, 0))
+    while host.raft.deadline < end:
+        host.time_out()
+    host.receive(Vote(2, "c", "a", 1, 0))
+    assert host.only(VoteReply).reason == HEARS_LEADER
+    assert host.raft.deadline == end
+    host.time_out()
+    assert host.raft.role == PRE_CANDIDATE
+    assert host.raft.deadline <= end + 1
+
+
+def test_transfer_ends_the_initial_timeouts() -> None:
+    host = server(hard=HardState(1), settings=AS_VAULT)
+    host.receive(TimeoutNow(1, "b", "a"))
+    assert host.raft.role == CANDIDATE
+    assert host.raft.deadline <= host.time.now + 1
+
+
+def test_initial_timeouts_need_own_timeout_and_an_existing_cluster() -> None:
+    assert server(settings=AS_VAULT).raft.deadline <= 1
+    assert server(hard=HardState(1), settings=replace(AS_VAULT, own_timeout=False)).raft.deadline <= 1
 
 
 @pytest.mark.parametrize("pre_vote", [True, False])

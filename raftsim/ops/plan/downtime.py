@@ -1,7 +1,7 @@
 """Predicts the write downtime of a leader change by simulating it many times with the product's election rules.
 
 A plan's own runs are too few for a percentile, and too slow to repeat. A failover only depends on the settings, the
-network, and which voters are up, so it's simulated on its own.
+network, which voters are up, and which of them have just started, so it's simulated on its own.
 """
 
 from collections.abc import Sequence
@@ -51,6 +51,7 @@ class Failover:
     cause: Cause
     voters: int
     zones_up: tuple[str, ...]  # the zone of each voter that's up, or "" if it has none
+    uptimes_s: tuple[float, ...] = ()  # of the followers that may still have their initial timeouts, longest first
 
 
 @lru_cache
@@ -71,6 +72,7 @@ def _sample_s(scenario: Scenario, failover: Failover, seed: int) -> float:
     leader = world.leader()
     if leader is None:
         return inf
+    _restart_followers(world, leader, failover.uptimes_s)
     started_s = world.now
     match failover.cause:
         case Cause.CRASH:
@@ -98,6 +100,22 @@ def _new_cluster(scenario: Scenario, failover: Failover, seed: int) -> World:
         disk=scenario.disks.model,
         checkers=False,
     )
+
+
+def _restart_followers(world: World, leader: str, uptimes_s: Sequence[float]) -> None:
+    """Restart followers one by one, and return when they have these uptimes and have heard from the leader."""
+    followers = [name for name in world.alive if name != leader]
+    end_s = world.now + max(uptimes_s, default=0.0)
+    for name, uptime_s in zip(followers, uptimes_s, strict=False):
+        world.run(max(0.0, end_s - uptime_s - world.now))
+        world.crash(name)
+        world.start(name)
+        node = world.hosts[name].node
+        assert node is not None
+        raft = node.raft
+        world.run_until(lambda raft=raft: raft.leader is not None, raft.timeout_s)  # type: ignore[misc]
+    if end_s > world.now:
+        world.run(end_s - world.now)
 
 
 def _successor_writes(world: World, old_leader: str, end_s: float) -> bool:

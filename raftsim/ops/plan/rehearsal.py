@@ -52,6 +52,7 @@ class StepResult:
 
     `refused` says why the step failed, in which case there are no attempts. `unmet` says why a check or a wait after
     the step failed, in which case no further failure was tried. `new_leader` means that the step ended a term.
+    The uptimes are those from `Simulation.uptimes_s`, just before and just after the step.
     """
 
     members: Members = field(default_factory=Members)
@@ -59,11 +60,15 @@ class StepResult:
     refused: str = ""
     unmet: str = ""
     new_leader: bool = False
+    prior_uptimes_s: tuple[float, ...] = ()
+    uptimes_s: tuple[float, ...] = ()
 
     def merge(self, later: StepResult) -> StepResult:
         """Merge this state with the one after the step's waits, during which autopilot may have acted."""
         members = min(self.members, later.members, key=lambda candidate: candidate.tolerance)
-        return replace(self, members=members, attempts=self.attempts + later.attempts, unmet=later.unmet)
+        uptimes_s = max(self.uptimes_s, later.uptimes_s, key=len)  # a new server may have been promoted
+        attempts = self.attempts + later.attempts
+        return replace(self, members=members, attempts=attempts, unmet=later.unmet, uptimes_s=uptimes_s)
 
     @property
     def stops(self) -> bool:
@@ -94,16 +99,17 @@ def simulate_stage(start: Checkpoint) -> SimulatedStage:
     if simulation.start_failure:
         return SimulatedStage(_unmet(simulation, simulation.start_failure))
     term = None
+    prior_uptimes_s: tuple[float, ...] = ()
     try:
         simulation.advance()
         if start.done:
-            term = simulation.term()
+            term, prior_uptimes_s = simulation.term(), simulation.uptimes_s()
             simulation.advance()
     except Ended as end:
         if start.done:  # Otherwise the cluster starts without quorum, which the result shows.
             return SimulatedStage(StepResult(refused=end.problem))
     result, branch = _evaluate(simulation)
-    result = replace(result, new_leader=term not in (None, result.members.term))
+    result = replace(result, new_leader=term not in (None, result.members.term), prior_uptimes_s=prior_uptimes_s)
     branches: tuple[Branch, ...] = (branch,)
     if simulation.next_verb in WAITING:
         simulation = Simulation(branch.checkpoint)
@@ -139,8 +145,9 @@ def _evaluate(simulation: Simulation) -> tuple[StepResult, Branch]:
     # Only raftsim's own servers are known to restart with an empty disk. For others, that's the same as a crash.
     failures = further_failures(up, view.leader(), with_disks=simulation.context.product.is_simulated)
     groups = tuple(failures), tuple(lost_zones(up, view.server_groups.zone_of))
+    uptimes_s = simulation.uptimes_s()
     planned, members = _Trial(simulation).as_planned()
-    result = StepResult(members, (planned,))
+    result = StepResult(members, (planned,), uptimes_s=uptimes_s)
     return result, Branch(checkpoint, () if result.stops else groups)
 
 

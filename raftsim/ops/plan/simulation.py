@@ -4,6 +4,7 @@ import pickle
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import lru_cache
+from math import inf
 
 from raftsim.ops.plan.plan import STARTING, parse_scenario
 from raftsim.ops.plan.saved_state import dump_state
@@ -76,6 +77,21 @@ class Simulation:
         """Return the leader's term, or 0 if there's no leader."""
         status = self.context.view().leader_status()
         return int(status["term"]) if status else 0
+
+    def uptimes_s(self) -> tuple[float, ...]:
+        """Return the uptimes of the voters that may still have their initial timeouts, longest first.
+
+        They're rounded down to whole heartbeats, so that similar states share one prediction.
+        """
+        settings = self.scenario.cluster.settings
+        uptimes_s = (
+            host.clock.now() - raft.started
+            for host in self.target.world.hosts.values()
+            if host.node and (raft := host.node.raft).initial_timeouts_end > -inf and raft.config.is_voter(raft.id)
+        )
+        recent_s = (uptime_s for uptime_s in uptimes_s if uptime_s < settings.initial_timeouts_s)
+        heartbeat_s = settings.heartbeat_interval_s
+        return tuple(sorted((uptime_s // heartbeat_s * heartbeat_s for uptime_s in recent_s), reverse=True))
 
     def _start(self) -> None:
         try:

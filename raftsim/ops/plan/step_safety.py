@@ -167,8 +167,10 @@ def _row(
     cluster = scenario.cluster
     cause = _cause(verb, cluster.product) if new_leader else None
     members = min((result.members for _, result in results), key=lambda members: members.tolerance)
-    failover = _failover_before(members, cause, scenario) if cause else None
-    next_failover = Failover(scenario.text, Cause.SILENCE, len(members.voters), tuple(sorted(members.zones)))
+    prior_uptimes_s = max((result.prior_uptimes_s for _, result in results), key=len)
+    uptimes_s = max((result.uptimes_s for _, result in results), key=len)
+    failover = _failover_before(members, cause, scenario, prior_uptimes_s) if cause else None
+    next_failover = Failover(scenario.text, Cause.SILENCE, len(members.voters), tuple(sorted(members.zones)), uptimes_s)
     pause = None if stops else _including_p95(_pause(cause, cluster, max(planned)), failover)
     if pause and may_replace_leader:
         pause = Pause(0.0, pause.most_s)
@@ -197,7 +199,7 @@ def _cause(verb: str, product: Product) -> Cause:
     return Cause.CRASH if verb in ("crash", "stop", "wipe") and product.has_fast_failover else Cause.SILENCE
 
 
-def _failover_before(after: Members, cause: Cause, scenario: Scenario) -> Failover:
+def _failover_before(after: Members, cause: Cause, scenario: Scenario, uptimes_s: tuple[float, ...]) -> Failover:
     """Return the failover that leaves these members. The old leader is placed in one of their zones."""
     voters = len(after.voters)
     if cause == Cause.REMOVAL or voters == 1:
@@ -205,7 +207,7 @@ def _failover_before(after: Members, cause: Cause, scenario: Scenario) -> Failov
     zones = after.zones
     if cause != Cause.TRANSFER or len(zones) == 1:
         zones = (*zones, *zones[:1])[:voters]
-    return Failover(scenario.text, cause, voters, tuple(sorted(zones)))
+    return Failover(scenario.text, cause, voters, tuple(sorted(zones)), uptimes_s)
 
 
 def _pause(cause: Cause | None, cluster: ScenarioCluster, simulated_s: float) -> Pause:

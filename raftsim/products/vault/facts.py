@@ -77,6 +77,7 @@ def vault_product(title: str, program: str) -> Product:
         address_variable=f"{program.upper()}_ADDR",
         client_port=8200,
         timeouts_source=f"{title} with performance_multiplier 5",
+        initial_timeout_multiplier=3,  # `initialTimeoutMultiplier` in physical/raft/raft.go, in OpenBao too
         leader_setup_s=0.6,
         waits_for_forwarded_requests=True,
         takeover_s=20.0,
@@ -119,5 +120,6 @@ FACTS: Final = replace(
     older=(
         OlderReleases(release=(1, 19), facts={"differences": _DIFFERENCES}),
         OlderReleases(release=(1, 18), facts={"pre_vote": False}),
+        OlderReleases(release=(1, 11), facts={"initial_timeout_multiplier": 1}),  # according to the changelog of 1.11.0
     ),
 )

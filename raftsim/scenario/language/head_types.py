@@ -67,6 +67,7 @@ class _Settings(TypedDict, total=False):
     failover_delay_max: Duration
     stickiness: bool
     own_timeout: bool
+    initial_timeout_multiplier: int
     leader_lease: bool
     lease_reads: bool
     max_clock_drift: str | float

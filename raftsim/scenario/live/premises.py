@@ -88,6 +88,7 @@ def _dropped_settings(scenario: Scenario) -> dict[str, str]:
         "lease_reads": (settings.lease_reads, False),
         "fast_failover": (settings.fast_failover, product.has_fast_failover),
         "own_timeout": (settings.own_timeout, product.own_timeout),
+        "initial_timeout_multiplier": (settings.initial_timeout_multiplier, product.initial_timeout_multiplier),
         "leader_lease": (settings.leader_lease, product.leader_lease),
         "confirm_changes": (settings.confirm_changes, product.confirms_changes),
         "raft_protocol": (cluster.raft_protocol, 3),
@@ -112,6 +113,7 @@ def _implied_by_product(scenario: Scenario) -> Iterator[str]:
     rules = {
         "prevote": not settings.pre_vote,
         "own_timeout": settings.own_timeout,
+        "initial_timeout_multiplier": settings.initial_timeout_multiplier > 1,
         "leader_lease": settings.leader_lease,
         "confirm_changes": not settings.confirm_changes,
     }

@@ -124,7 +124,8 @@ class ScenarioCluster:
             return self.given_within_s
         if not self.settings.own_timeout:
             return DEFAULT_WITHIN_S
-        return max(DEFAULT_WITHIN_S, _SLOW_FAILOVER_TIMEOUTS * self.settings.election_timeout_min_s)
+        failover_s = _SLOW_FAILOVER_TIMEOUTS * self.settings.election_timeout_min_s
+        return max(DEFAULT_WITHIN_S, failover_s + self.settings.initial_timeouts_s)
 
     def with_product_rules(self) -> ScenarioCluster:
         """Return a copy whose servers replace a leader and change the voters the way `product` does."""
@@ -134,6 +135,7 @@ class ScenarioCluster:
             self.settings,
             fast_failover=self.settings.fast_failover and product.has_fast_failover,
             own_timeout=product.own_timeout,
+            initial_timeout_multiplier=product.initial_timeout_multiplier,
             leader_lease=product.leader_lease,
             confirm_changes=product.confirms_changes,
             protect_quorum=not removals.accepts_quorum_loss,

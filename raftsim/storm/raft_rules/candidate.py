@@ -1,5 +1,6 @@
 """When a server must campaign, and when it wins (paper Figure 2; dissertation 3.10, 4.2.2, and 9.6)."""
 
+from math import inf
 from typing import Final
 
 from raftsim.raft.messages import Message, TimeoutNow, Vote, VoteReply
@@ -31,11 +32,25 @@ class Candidate:
         """Only a sole voter may skip its first timeout, and only if no lease can depend on it."""
         raft = self._server.raft
         config, settings = raft.configs[-1][1], raft.settings
+        self._check_initial_timeouts(now)
         if voters_of(config) != {raft.id} or config.outgoing:
             self._server.require_new_timer("its start", now)
         elif settings.lease_reads and raft.election_deadline < now + settings.election_timeout_min_s:
             delay_s = raft.election_deadline - now
             raise RuleBroken(rule.HONOR_LEASE, f"will campaign {delay_s:.3f} s after its start, during a lease")
+
+    def _check_initial_timeouts(self, now: float) -> None:
+        raft = self._server.raft
+        config, settings = raft.configs[-1][1], raft.settings
+        is_exempt = len(config.members()) == 1 or (raft.term == 0 and raft.id in voters_of(config))
+        if is_exempt or not settings.initial_timeouts_s:
+            return
+        min_s = settings.initial_timeout_multiplier * settings.election_timeout_min_s
+        length_s = raft.initial_timeouts_end - now
+        if not min_s - ROUNDING_S <= length_s <= settings.initial_timeouts_s + ROUNDING_S:
+            allowed = f"{min_s:g} to {settings.initial_timeouts_s:g} s"
+            raise RuleBroken(rule.RANDOM_TIMEOUT, f"keeps its initial timeouts for {length_s:.3f} s, outside {allowed}")
+        self._server.initial_timeouts_end = raft.initial_timeouts_end
 
     def check_tick(self, now: float, *, may_campaign: bool) -> None:
         server = self._server
@@ -46,7 +61,9 @@ class Candidate:
             return
         server.require_new_timer(_TIMEOUT, now)
         settings = raft.settings
-        hears_leader = before.leader is not None and now < server.leader_contact + settings.election_timeout_min_s
+        multiplier = settings.initial_timeout_multiplier if now < server.initial_timeouts_end else 1
+        silence_s = multiplier * settings.election_timeout_min_s
+        hears_leader = before.leader is not None and now < server.leader_contact + silence_s
         was_replaced = raft.config.is_voter(raft.id) and not server.has_vote(raft.config)
         if not may_campaign or (settings.own_timeout and hears_leader):
             server.require_same_state(rule.CAMPAIGN, _TIMEOUT)
@@ -70,6 +87,7 @@ class Candidate:
         server = self._server
         raft, before = server.raft, server.before
         config = before.config
+        server.initial_timeouts_end = -inf
         self._votes = {raft.id: True} if pre and server.has_vote(config) else {}
         if pre and is_quorum(config, self._votes):  # A sole voter wins its pre-vote immediately.
             pre, self._votes = False, {}

@@ -48,7 +48,7 @@ PRE_VOTE: Final = Rule(ELECTION_RULES, "pre-vote")
 RESTART_TIMER: Final = Rule(ELECTION_RULES, "restart the timer")
 # No other message restarts the timer.
 KEEP_TIMER: Final = Rule(ELECTION_RULES, "keep the timer")
-# Each election has a new timeout within the configured range.
+# Each election has a new timeout within the configured range, which `initial_timeout_multiplier` may scale.
 RANDOM_TIMEOUT: Final = Rule(ELECTION_RULES, "random timeouts")
 # At its timeout, a server campaigns if and only if it's a voter, or its removal may be uncommitted and no other disk
 # has its vote.

@@ -52,6 +52,7 @@ class Server:
         self.before = Before(raft)
         self.started = now
         self.leader_contact = -inf
+        self.initial_timeouts_end = -inf
         self.leader_exited = False  # whether fast failover may start an election early
         self.incarnation = 0 if restored.hard.founder else restored.incarnation
         self.vote_incarnation: int | None = None  # the disk that this process last voted for
@@ -100,13 +101,18 @@ class Server:
         raft = self.raft
         settings = raft.settings
         timeout_s = raft.timeout_s
+        deadline = now + timeout_s
+        min_s, max_s = settings.election_timeout_min_s, settings.election_timeout_max_s
+        if now < self.initial_timeouts_end and raft.role == FOLLOWER:
+            deadline = min(deadline, self.initial_timeouts_end)
+            min_s, max_s = min_s * settings.initial_timeout_multiplier, max_s * settings.initial_timeout_multiplier
         is_early = raft.election_deadline != raft.timeout_deadline and not self.leader_exited
-        if raft.timeout_deadline != now + timeout_s or is_early:
+        if raft.timeout_deadline != deadline or is_early:
             left_s = raft.election_deadline - now
             problem = f"has {left_s:.3f} s left on its election timer after {self._cause(cause)}"
             raise RuleBroken(rule.RESTART_TIMER, f"{problem}, instead of a full timeout of {timeout_s:.3f} s")
-        if not settings.election_timeout_min_s <= timeout_s <= settings.election_timeout_max_s * (1 + 1e-9):
-            allowed = f"{settings.election_timeout_min_s:g} to {settings.election_timeout_max_s:g} s"
+        if not min_s <= timeout_s <= max_s * (1 + 1e-9):
+            allowed = f"{min_s:g} to {max_s:g} s"
             raise RuleBroken(rule.RANDOM_TIMEOUT, f"chose an election timeout of {timeout_s:.3f} s, outside {allowed}")
 
     def require_same_timer(self, cause: Message | str) -> None:

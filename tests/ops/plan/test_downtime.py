@@ -28,6 +28,40 @@ def test_election_rules_determine_the_downtime(cluster, cause, median_s):
     assert predict(cluster, cause).median_s == pytest.approx(median_s, abs=0.2)
 
 
+@pytest.mark.parametrize(
+    ("product", "is_slower"), [("vault", True), ("openbao", True), ("vault, version: 1.10.3", False), ("consul", False)]
+)
+def test_failover_after_a_restart_waits_for_the_initial_timeouts(product, is_slower):
+    text = f"""
+        name: x
+        cluster: {{product: {product}, prevote: true, election: [5s, 10s], heartbeat: 500ms, check_rules: true}}
+        steps:
+          - until: {{leader: one}}
+          - restart: follower
+          - run: 1s
+          - pause: leader
+            as: old
+          - until: {{leader: one, not: [old]}}
+          - put: 1
+    """
+    reports = [run_simulated(parse(text, "x"), seed, lambda _: None) for seed in range(8)]
+    assert {report.verdict for report in reports} == {"pass"}
+    assert (min(report.figures.no_leader_s for report in reports) >= 14) == is_slower
+
+
+def test_servers_with_initial_timeouts_follow_the_rules():
+    text = """
+        name: x
+        cluster: {product: vault, check_rules: true}
+        steps:
+          - until: {leader: one}
+          - join: 1
+          - repeat: 3
+            steps: [{restart: follower}, {run: 4s}, {restart: leader}, {crash: all}, {start: all}, {put: 1}]
+    """
+    assert {run_simulated(parse(text, "x"), seed, lambda _: None).reason for seed in range(5)} == {""}
+
+
 def test_links_between_zones_add_to_the_downtime():
     nodes = "nodes: [{id: a, zone: eu}, {id: b, zone: us}]"
     head = "network: {zones: {eu-us: {delay: 100ms}}}"

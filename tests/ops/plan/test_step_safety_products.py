@@ -87,6 +87,15 @@ def test_new_leaders_setup_is_not_charged_to_the_next_step(planned: Planned) -> 
     assert [step["downtime"]["p95_s"] > 0.1 for step in steps] == [False, True, False]
 
 
+def test_failover_after_a_vault_restart_includes_the_initial_timeouts(planned: Planned) -> None:
+    steps = json.loads(planned(VAULT, "stop n2; start n2; crash n1", "-json"))["steps"]
+    assert steps[0]["downtime_with_failure"]["median_s"] < 12
+    assert 17 < steps[2]["downtime_with_failure"]["median_s"] < 25
+    assert 17 < steps[3]["downtime"]["median_s"] < 25
+    settled = json.loads(planned(VAULT, "stop n2; start n2; wait 30s; crash n1", "-json"))["steps"]
+    assert settled[3]["downtime"]["median_s"] < 12
+
+
 def test_autopilot_removes_dead_servers_except_in_vault(planned: Planned) -> None:
     do = "stop n4; stop n5; wait 60s; stop n3"
     shown = planned(f"nodes: 5, {CONSUL}", do)
