@@ -11,6 +11,7 @@ import secrets
 from collections.abc import Callable
 
 from raftsim.agent.address_templates import expand_templates
+from raftsim.base.address_spelling import normalized
 from raftsim.base.input.registry import reader
 from raftsim.base.paths import expand_home
 from raftsim.http import go_values
@@ -130,7 +131,7 @@ def _join_address(address: str) -> str:
     if re.search(r"(^|\s)provider=|^\s*exec=", address):
         unsupported = "exec= isn't supported" if "exec=" in address else "cloud auto-join isn't supported"
         raise ValueError(f"{unsupported}, so list the server addresses instead of {show(address)}")
-    return join_address(*split_address(address, RPC_PORT))
+    return normalized(join_address(*split_address(address, RPC_PORT)))
 
 
 def advertised(value: object) -> str:

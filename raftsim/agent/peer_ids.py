@@ -5,9 +5,10 @@ members. If they still disagree, they get different histories and reject each ot
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from raftsim.agent.server_files import as_uuid, node_id_for
+from raftsim.base.address_spelling import normalized, stored_spelling
 from raftsim.raft.config import Config, Server, check
 
 
@@ -30,6 +31,8 @@ def assign_ids(peers: Sequence[Peer], own: Server, known: Sequence[Server]) -> t
     The `known` servers keep their IDs, even if they use the other Raft protocol.
     """
     protocol = protocol_of(own.id)
+    stored = [server.address for server in (*known, own)]
+    peers = [replace(peer, address=stored_spelling(normalized(peer.address), stored)) for peer in peers]
     own_entry = _own_entry(peers, own)
 
     def id_of(peer: Peer) -> str:

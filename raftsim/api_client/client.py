@@ -25,7 +25,7 @@ from raftsim.api_client.connection import Connection, body_chunks
 from raftsim.api_client.deadline import Deadline
 from raftsim.api_client.errors import ApiError as ApiError  # noqa: PLC0414 - it's part of the client's interface
 from raftsim.api_client.errors import Unreachable as Unreachable  # noqa: PLC0414
-from raftsim.api_client.server_address import parse_address
+from raftsim.api_client.server_address import parse_address, without_page
 from raftsim.api_client.tls_options import TlsOptions, explain_tls_error
 from raftsim.base.errors import Failure, NoServer
 from raftsim.base.input.nesting import load_json
@@ -36,6 +36,7 @@ TRANSFER_TIMEOUT_S = 600.0
 TRANSFER_PART_BYTES = 64 << 10
 MAX_ANSWER_BYTES = 64 << 20
 _PROBE = "/v1/raftsim/status"
+_LEADER = "/v1/status/leader"
 TOKEN = "X-Nomad-Token"
 UNEXPECTED_RESPONSE = "the response doesn't match Nomad's API"
 
@@ -94,7 +95,8 @@ class Client:
         allow_real_nomad: bool = False,
         tls: TlsOptions = TlsOptions(),  # noqa: B008 - it is immutable
     ) -> None:
-        self.address, self.login = split_login(address if "://" in address else f"http://{address}")
+        address, self.login = split_login(address if "://" in address else f"http://{address}")
+        self.address = without_page(address)
         self.namespace = namespace
         self.tls = tls
         self.timeout_s = TIMEOUT_S
@@ -138,6 +140,7 @@ class Client:
         body = b"" if document is None else json.dumps(document).encode()
         with self._connected() as connection:
             response = connection.request(method, self._target(path, query), self.headers, body)
+            self._check_path(response)
             return Response(
                 response.status,
                 _body(response),
@@ -297,7 +300,22 @@ class Client:
         if response.status == HTTPStatus.TEMPORARY_REDIRECT and location.startswith("/"):
             _body(response)
             response = connection.request(method, self._server.origin + location, self.headers, body)
+        self._check_path(response)
         return response
+
+    def _check_path(self, response: HTTPResponse) -> None:
+        """Raise Failure if the address's path caused a 404, which would otherwise look like a missing object."""
+        if response.status != HTTPStatus.NOT_FOUND or not self._server.path:
+            return
+        if not self._has_api(self._base) and self._has_api(self._server.origin):
+            raise Failure(
+                f"Error initializing client: {self.address} has no API under the path {self._server.path}",
+                "remove the path from -address or NOMAD_ADDR",
+            )
+
+    def _has_api(self, base: str) -> bool:
+        with self._connected() as connection:
+            return connection.request("GET", base + _LEADER, self.headers).status != HTTPStatus.NOT_FOUND
 
     def _target(self, path: str, query: Mapping[str, str | list[str]]) -> str:
         params = {name: value for name, value in {**self.common, **query}.items() if value}

@@ -1,5 +1,6 @@
 """Parses a server address (http://, https://, or unix://) and chooses the TLS context and the proxy for it."""
 
+import re
 from ssl import SSLContext
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
@@ -11,6 +12,7 @@ from raftsim.base.errors import Failure
 DEFAULT_ADDRESS: Final = "http://127.0.0.1:4646"
 UNIX: Final = "unix://"
 _PORTS: Final = {"http": 80, "https": 443}
+_PAGE: Final = re.compile(r"(https?://[^/?#]*)/(v1|ui)([/?#].*)?")
 
 
 class ServerAddress(NamedTuple):
@@ -29,6 +31,12 @@ class ServerAddress(NamedTuple):
     def origin(self) -> str:
         """The text that precedes the path in a request. Outside a tunnel, a proxy requires absolute URLs."""
         return f"http://{self.authority}" if self.proxy and not self.tls else ""
+
+
+def without_page(address: str) -> str:
+    """Remove a path in the API or the status pages, as copied from a browser. Any other path is a proxy's prefix."""
+    page = _PAGE.fullmatch(address)
+    return page[1] if page else address
 
 
 def parse_address(address: str, tls: TlsOptions) -> ServerAddress:

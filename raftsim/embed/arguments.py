@@ -11,6 +11,7 @@ from raftsim.agent.config import AgentConfig, build
 from raftsim.agent.config_reachability import is_wildcard
 from raftsim.agent.config_sources import Layer, check_layer, resolve
 from raftsim.agent.import_state_machine import missing_methods
+from raftsim.base.address_spelling import normalized
 from raftsim.base.signatures import signature_of
 from raftsim.machine.base import Machine
 from raftsim.machine.plain_class import MachineFactory, adapted
@@ -108,11 +109,13 @@ def parse_address(argument: str, address: object) -> tuple[str, int]:
 def _check_peers(peers: Sequence[str], own_address: str) -> None:
     if is_wildcard(endpoint(own_address)[0]):
         raise ConfigError(f"other servers can't connect to {own_address!r}. Set advertise to an address they can reach")
+    listed = set()
     for peer in peers:
         parse_address("peers", peer)
-        if peers.count(peer) > 1:
+        if normalized(peer) in listed:
             raise ConfigError(f"peers: {peer!r} is listed more than once")
-    if peers and own_address not in peers:
+        listed.add(normalized(peer))
+    if peers and normalized(own_address) not in listed:
         raise ConfigError(
             f"peers: this server's address, {own_address!r}, isn't listed. To bootstrap a cluster, list every initial "
             "server. To join an existing cluster, pass an empty list and call add_peer on a member"

@@ -13,7 +13,7 @@ import msgpack
 
 from raftsim.machine import decoder
 from raftsim.machine.acl_policy import MAX_RULES_BYTES, Rules, is_rules
-from raftsim.machine.acl_records import CLIENT, MANAGEMENT, PREFIX, Token, is_row
+from raftsim.machine.acl_records import CLIENT, MANAGEMENT, PREFIX, Token, is_job, is_row
 from raftsim.machine.base import InvalidRequest
 
 BOOTSTRAP: Final = "bootstrap"
@@ -22,10 +22,13 @@ ADD: Final = "add-token"
 UPDATE: Final = "update-token"
 DELETE: Final = "delete-tokens"
 PUT_POLICY: Final = "put-policy"
+PUT_JOB_POLICY: Final = "put-job-policy"
 DELETE_POLICIES: Final = "delete-policies"
 IF_UNCHANGED: Final = "if-unchanged"
 
-MAX_NAME_CHARS: Final = 256  # applies to token names and policy descriptions
+JOB_POLICY_SINCE: Final = 11  # the first peer protocol that has PUT_JOB_POLICY
+
+MAX_NAME_CHARS: Final = 256  # applies to token names, policy descriptions, and the names in a policy's job
 MAX_POLICIES_PER_TOKEN: Final = 64
 _POLICY_NAME: Final = re.compile(r"[a-zA-Z0-9-]{1,128}")
 _UUID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
@@ -52,6 +55,7 @@ _FIELDS: Final[Mapping[str, Mapping[str, type]]] = {  # field names and types fo
     UPDATE: {"Accessor": str, "Name": str, "Type": str, "Policies": tuple, "Global": bool},
     DELETE: {"Accessors": tuple},
     PUT_POLICY: {"Name": str, "Description": str, "Text": str, "Rules": dict},
+    PUT_JOB_POLICY: {"Name": str, "Description": str, "Text": str, "Rules": dict, "Job": tuple},
     DELETE_POLICIES: {"Names": tuple},
     IF_UNCHANGED: {"PoliciesIndex": int, "Change": str, "Fields": tuple},
 }
@@ -85,8 +89,10 @@ def delete_command(accessors: Sequence[str]) -> bytes:
     return _command(DELETE, tuple(accessors))
 
 
-def put_policy_command(name: str, description: str, text: str, rules: Rules) -> bytes:
-    """Build a command that creates or replaces a policy. `rules` is the parsed form of `text`."""
+def put_policy_command(name: str, description: str, text: str, rules: Rules, job: tuple[str, ...] = ()) -> bytes:
+    """Build a command that creates or replaces a policy. The arguments are fields of `Policy`."""
+    if job:
+        return _command(PUT_JOB_POLICY, name, description, text, rules, job)
     return _command(PUT_POLICY, name, description, text, rules)
 
 
@@ -154,6 +160,10 @@ def _is_policy(name: str, description: str, text: str, rules: dict[str, Any]) ->
     return within_limits and is_policy_name(name) and is_rules(rules)
 
 
+def _is_job_policy(name: str, description: str, text: str, rules: dict[str, Any], job: Names) -> bool:
+    return _is_policy(name, description, text, rules) and is_job(job) and max(map(len, job)) <= MAX_NAME_CHARS
+
+
 def _is_conditional(policies_index: int, change: str, fields: tuple[Any, ...]) -> bool:
     return _are_numbers(policies_index) and change in (PUT_POLICY, DELETE_POLICIES) and _is_valid(change, *fields)
 
@@ -183,6 +193,7 @@ _CHECKS: Final[Mapping[str, Callable[..., bool]]] = {  # Validators that run aft
     UPDATE: _is_update,
     DELETE: _are_names,
     PUT_POLICY: _is_policy,
+    PUT_JOB_POLICY: _is_job_policy,
     DELETE_POLICIES: _are_names,
     IF_UNCHANGED: _is_conditional,
 }

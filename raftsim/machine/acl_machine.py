@@ -286,13 +286,15 @@ class WithAcl:
             self._remove_token(index, accessor)
         return {"result": OK, "index": index}
 
-    def _put_policy(self, index: int, name: str, description: str, text: str, rules: Rules) -> dict[str, Any]:
+    def _put_policy(
+        self, index: int, name: str, description: str, text: str, rules: Rules, job: tuple[str, ...] = ()
+    ) -> dict[str, Any]:
         policies = self._table.policies
         old = policies.get(name)
         if old is None and len(policies) >= MAX_POLICIES:
             return {"result": FULL, "index": index}
         create_index = old.create_index if old else index
-        policies[name] = Policy(name, description, text, rules, create_index=create_index, modify_index=index)
+        policies[name] = Policy(name, description, text, rules, create_index=create_index, modify_index=index, job=job)
         self._table.policies_index = index
         self._report_policy(index, policies[name], "Upserted")
         return {"result": OK, "index": index}
@@ -380,6 +382,7 @@ _APPLY: Final[Mapping[str, Callable[..., dict[str, Any]]]] = {
     acl_commands.UPDATE: WithAcl._update,
     acl_commands.DELETE: WithAcl._delete,
     acl_commands.PUT_POLICY: WithAcl._put_policy,
+    acl_commands.PUT_JOB_POLICY: WithAcl._put_policy,
     acl_commands.DELETE_POLICIES: WithAcl._delete_policies,
     acl_commands.IF_UNCHANGED: WithAcl._if_unchanged,
 }

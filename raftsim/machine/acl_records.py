@@ -12,7 +12,7 @@ import hashlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import astuple, dataclass, field
 from itertools import chain
-from typing import Any, Final, TypedDict
+from typing import Any, Final, NotRequired, TypedDict
 
 import msgpack
 
@@ -60,6 +60,7 @@ class PolicyData(TypedDict):
     create_index: int
     modify_index: int
     hash: bytes
+    job: NotRequired[Sequence[str]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +103,10 @@ class Token:
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """An ACL policy. `text` is the source of its rules, and `rules` is the parsed form (acl_policy.py)."""
+    """An ACL policy. `text` is the source of its rules, and `rules` is the parsed form (acl_policy.py).
+
+    `job` is the namespace, job, group, and task that the policy is attached to, or is empty. It's only reported.
+    """
 
     name: str
     description: str
@@ -110,18 +114,20 @@ class Policy:
     rules: Rules
     create_index: int
     modify_index: int
+    job: tuple[str, ...] = ()
     hash: bytes = field(init=False)  # computed once, because a list of policies would otherwise hash up to 64 MiB
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "hash", _hash((self.name, self.description, self.text)))
+        object.__setattr__(self, "hash", _hash((self.name, self.description, self.text, *self.job)))
 
     def row(self) -> tuple[Any, ...]:
         """Return the fields that a snapshot stores."""
-        return self.name, self.description, self.text, self.rules, self.create_index, self.modify_index
+        row = self.name, self.description, self.text, self.rules, self.create_index, self.modify_index
+        return (*row, self.job) if self.job else row
 
     def view(self) -> PolicyData:
         """Return the policy as plain data, with a `hash` and without the parsed rules."""
-        return {
+        view: PolicyData = {
             "name": self.name,
             "description": self.description,
             "text": self.text,
@@ -129,6 +135,9 @@ class Policy:
             "modify_index": self.modify_index,
             "hash": self.hash,
         }
+        if self.job:
+            view["job"] = self.job
+        return view
 
 
 class Views(Sequence[Any]):  # noqa: PLW1641 - a list has no hash
@@ -274,9 +283,14 @@ def _header(row: Any) -> tuple[Table, int]:
 
 def _policy(row: Any) -> Policy:
     kinds = (str, str, str, dict, int, int)
-    if not is_row(row, kinds) or not is_rules(row[3]):
+    has_valid_fields = is_row(row, kinds) or (is_row(row, (*kinds, tuple)) and is_job(row[-1]))
+    if not has_valid_fields or not is_rules(row[3]):
         raise ValueError("malformed policy record")
     return Policy(*row)
+
+
+def is_job(job: tuple[Any, ...]) -> bool:
+    return is_row(job, (str, str, str, str))
 
 
 def _token(row: Any) -> Token:

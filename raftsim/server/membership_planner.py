@@ -15,6 +15,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
+from raftsim.base.address_spelling import normalized
 from raftsim.machine.autopilot_config import AutopilotConfig
 from raftsim.raft.config import Change, Config, Removal
 from raftsim.raft.roles import LEARNER, MOVE, REMOVE, VOTER
@@ -90,7 +91,7 @@ def plan_join(config: Config, records: Records, join: Join) -> list[Change] | Re
     replaced = [
         Change(REMOVE, server.id, cause=REPLACED)
         for server in config.servers
-        if server.address == join.address and records[server.id].moved_to is None
+        if normalized(server.address) == normalized(join.address) and records[server.id].moved_to is None
     ]
     return [*replaced, Change(LEARNER, join.id, join.address)]
 

@@ -29,6 +29,7 @@ from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
 from raftsim.server.raft_status import reasons, removals, status, votes
 from raftsim.server.request_router import RequestRouter
+from raftsim.server.rolling_upgrades import UpgradeGate
 from raftsim.server.snapshot_restore import SnapshotRestore
 from raftsim.server.sole_servers import missing_sole_servers
 from raftsim.server.status_types import (
@@ -78,6 +79,10 @@ class NodeView:
     @property
     def commit_index(self) -> int:
         return self._node.raft.commit
+
+    def has_member_before(self, protocol: int) -> bool:
+        """Return whether a member is known to speak an earlier peer protocol, and so can't read a newer command."""
+        return self._node.gate.has_member_before(protocol)
 
     @property
     def address_removal(self) -> int:
@@ -258,6 +263,7 @@ class NodeParts(Protocol):
     catch_up: CatchUp
     fresh_indexes: FreshIndexes
     commit_probes: CommitProbes
+    gate: UpgradeGate
     compaction: Compaction
     autopilot: Autopilot
     duties: LeaderDuties

@@ -15,6 +15,7 @@ Invariants:
 from dataclasses import dataclass, replace
 from typing import Final
 
+from raftsim.base.address_spelling import stored_spelling
 from raftsim.raft.config import Change, Config, ConfigError, Removal, Server, enter_joint
 from raftsim.raft.errors import NO_REPLY_YET, UNCONFIRMED
 from raftsim.raft.roles import REMOVE
@@ -190,14 +191,20 @@ def shared_addresses(config: Config, request: MembershipRequest) -> dict[str, tu
 
 
 def _members_at(config: Config, address: str) -> tuple[str, ...]:
-    return tuple(server.id for server in config.servers if server.address == address)
+    stored = _as_stored(config, address)
+    return tuple(server.id for server in config.servers if server.address == stored)
+
+
+def _as_stored(config: Config, address: str) -> str:
+    """Return an address, or an ID that may be one, as `config` spells it."""
+    return stored_spelling(address, [server.address for server in config.servers])
 
 
 def find_member(config: Config, request: RemovePeer | requests.TransferLeadership) -> Server | Outcome:
     """Return the member with the ID or address in `request`, or a "not found" outcome."""
-    server = next(
-        (member for member in config.servers if request.id == member.id or request.address == member.address), None
-    )
+    id = request.id and _as_stored(config, request.id)
+    address = request.address and _as_stored(config, request.address)
+    server = next((member for member in config.servers if id == member.id or address == member.address), None)
     if server is not None:
         return server
     selector = {"id": request.id} if request.id is not None else {"address": request.address}
@@ -218,7 +225,8 @@ def membership_changes(config: Config, records: Records, request: MembershipRequ
         change = removal(config, request)
         return change if isinstance(change, Outcome) else [change]
     with_ids = []
-    for op, id, address in request.changes:
+    for op, typed_id, typed_address in request.changes:
+        id, address = _as_stored(config, typed_id), _as_stored(config, typed_address)
         if not id:
             id = next((server.id for server in config.servers if server.address == address), "")
             if not id:

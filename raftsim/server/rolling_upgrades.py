@@ -5,7 +5,8 @@ that it can't read. So a leader only uses a new format once no member speaks an 
 impossible from then on. Servers of still earlier releases are rejected when they connect (network/wire/handshake.py).
 
 Peer protocol 11 introduced the command that raises indexes after a forced recovery (fresh_indexes.py), and a
-replicated class's initial state (initial_state.py) and tags. It also added commit probes (commit_probes.py).
+replicated class's initial state (initial_state.py) and tags, and a policy's job (machine/acl_commands.py). It also
+added commit probes (commit_probes.py).
 """
 
 from collections.abc import Mapping

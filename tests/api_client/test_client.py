@@ -191,3 +191,18 @@ def test_slow_snapshot_transfer_continues_while_it_makes_progress(
         asked.release(5)
         thread.join(TIMEOUT_S)
     assert (received == 5 * part) == complete
+
+
+@pytest.mark.parametrize("path", ["/v1", "/v1/status/leader", "/ui/", "/ui/servers?x=1"])
+def test_address_may_be_a_page_of_the_server(stub: Stub, path: str) -> None:
+    stub.on("GET", "/v1/status/peers", ["a"])
+    assert Client(stub.address + path).read("/v1/status/peers") == ["a"]
+
+
+def test_wrong_path_is_not_reported_as_a_missing_variable(stub: Stub) -> None:
+    stub.on("GET", "/v1/status/leader", "a")
+    code, _, err = run("var", "get", "x", NOMAD_ADDR=f"{stub.address}/nomad")
+    assert code == 1
+    assert "no API under the path /nomad" in err
+    stub.on("GET", "/nomad/v1/status/leader", "a")
+    assert "404" in run("var", "get", "x", NOMAD_ADDR=f"{stub.address}/nomad")[2]

@@ -340,3 +340,12 @@ def test_role_change_emits_only_a_role_event() -> None:
     assert [(event.type, event.key, event.filter_keys) for event in events] == [
         ("ACLRoleUpserted", uuid(7), ("viewer",))
     ]
+
+
+def test_policy_keeps_its_job_in_a_snapshot() -> None:
+    made, other, job = machine(), machine(), ("default", "web", "", "")
+    made.apply(2, put_policy_command("web", "", "", read_rules(""), job))
+    run_to_completion(other.restore([state(made)]))
+    assert other.query(("acl-policy", "web"))["policy"]["job"] == job
+    with pytest.raises(InvalidRequest):
+        made.check_command(put_policy_command("web", "", "", read_rules(""), ("default",)))

@@ -63,6 +63,13 @@ def test_non_voter_that_never_replied_cannot_be_promoted() -> None:
     assert "3 entries" in refusal.detail
 
 
+def test_non_voter_that_never_responded_has_no_last_contact() -> None:
+    cluster, leader = joined()
+    cluster.down.add("d")
+    cluster.run()
+    assert rejected(leader, add("d")).detail.endswith("hasn't responded to this leader")
+
+
 def test_non_voter_that_stops_responding_cannot_be_promoted() -> None:
     """A voter that is down increases the quorum size, which may leave the cluster unable to commit."""
     cluster, leader = joined()

@@ -2,11 +2,13 @@
 
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from http import HTTPStatus
 from typing import Any
 
 from raftsim.api_client.client import ApiError, Client, record, reported
 from raftsim.api_client.raft_members import parse_members, parse_servers
+from raftsim.base.address_spelling import stored_spelling
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, option
@@ -173,15 +175,29 @@ def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     """Add a server to the cluster as a non-voter.
 
     The leader replicates the log to the new server, but the server doesn't count toward the quorum until it's promoted.
-    Start the server first, with raftsim.join and an empty data directory. It will wait until you add it.
+    Start the server first, with raftsim.join and an empty data directory. It will wait until you add it. A running
+    server is added under the address that it advertises, even if you give another address that leads to it.
 
     Raft protocol 3 requires both -peer-address and -peer-id. The new server reports its ID as "id" at
     /v1/raftsim/status.
     """
     if not peer_address and not peer_id:
         raise Failure("Error adding peer: an address is required for the peer to add")
+    named = peer_address or peer_id
+    before = _members_by_id(client)
+    member = before.get(stored_spelling(peer_id or peer_address, list(before)))
+    if member is not None and member["voter"]:  # The request would demote it.
+        print(f"Peer {quote(named)} is already a voter")
+        return
     client.write("PUT", _MEMBERS, {"changes": [_member_change("non-voter", peer_id, peer_address)]})
-    print(f"Added peer {quote(peer_address or peer_id)} as a non-voter")
+    with suppress(ApiError):  # The peer has been added, even if its advertised address can't be read back.
+        added = [member["address"] for id, member in _members_by_id(client).items() if id not in before]
+        named = added[0] if len(added) == 1 else named
+    print(f"Added peer {quote(named)} as a non-voter")
+
+
+def _members_by_id(client: Client) -> dict[str, Member]:
+    return {member["id"]: member for member in parse_members(client.read(_MEMBERS))}
 
 
 @raft.command("promote-peer", ("Promote a non-voter", "raftsim operator raft promote-peer -peer-id=127.0.0.1:4677"))

@@ -14,6 +14,7 @@ from raftsim.machine.acl_roles import Role, plain_policies, role_ids
 from raftsim.machine.base import Slices
 
 ZERO_TIME: Final = "0001-01-01T00:00:00Z"
+JOB_FIELDS: Final = ("Namespace", "JobID", "Group", "Task")  # of a JobACL, from outermost to innermost
 
 
 def token_response(
@@ -82,7 +83,7 @@ def policy_stub(policy: PolicyData) -> dict[str, Any]:
         "CreateIndex": policy["create_index"],
         "Description": policy["description"],
         "Hash": _hash(policy),
-        "JobACL": None,
+        "JobACL": dict(sorted(zip(JOB_FIELDS, policy["job"], strict=True))) if "job" in policy else None,
         "ModifyIndex": policy["modify_index"],
         "Name": policy["name"],
     }

@@ -50,7 +50,8 @@ def with_role_links(body: Mapping[str, Any], existing_roles: Mapping[str, Role])
         known = existing_roles if link.get("id") else by_name
         if not isinstance(key, str) or key not in known:
             raise HttpError(400, f"cannot find role {key}")
-        policies.append(acl_roles.policy_name(known[key].id))
+        if (stored := acl_roles.policy_name(known[key].id)) not in policies:
+            policies.append(stored)
     return {**body, "policies": policies}
 
 
@@ -110,7 +111,7 @@ def token_attributes(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...]
     """Return the token's name, type, policies, and global flag. Raises HttpError if any of them is invalid."""
     name = body.get("name") or ""
     type = body.get("type") or ""
-    policies = tuple(dict.fromkeys(body.get("policies") or []))
+    policies = tuple(body.get("policies") or [])
     if len(name) > acl_commands.MAX_NAME_CHARS:
         raise invalid("token", "token name too long")
     if type == CLIENT and not policies:

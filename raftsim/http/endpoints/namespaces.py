@@ -96,9 +96,9 @@ def _put(request: HttpRequest, info: ServerInfo, path_name: str) -> Steps:
     problem = f"description longer than {MAX_NAME_CHARS}" if len(description) > MAX_NAME_CHARS else ""
     if not acl_commands.is_policy_name(name):
         problem = f"invalid name {quote_excerpt(name)}. Must match regex ^[a-zA-Z0-9-]{{1,128}}$"
-    if any(body.get(key.lower()) for key in _ENTERPRISE_FIELDS):
+    if any(body.get(key.lower()) is not None for key in _ENTERPRISE_FIELDS):
         problem = f"{' or '.join(_ENTERPRISE_FIELDS)}: {ENTERPRISE}"
-    content = {_KIND: name, **{key: body[key.lower()] for key in _STORED_FIELDS if body.get(key.lower())}}
+    content = {_KIND: name, **{key: body[key.lower()] for key in _STORED_FIELDS if body.get(key.lower()) is not None}}
     if len(json.dumps(content)) > MAX_RULES_BYTES:
         problem = f"longer than {MAX_RULES_BYTES} bytes"
     if problem:
@@ -126,7 +126,7 @@ def _namespace_body(request: HttpRequest) -> dict[str, Any]:
     limits = {key: capabilities.get(key.lower()) for key in _CAPABILITY_FIELDS}
     for key, values in {"Meta": (body.get("meta") or {}).values(), **limits}.items():
         check_strings(values or (), f"{go_type}.{key}")
-    return {**body, "capabilities": limits if capabilities else None}
+    return {**body, "capabilities": None if body.get("capabilities") is None else limits}
 
 
 def _delete(name: str) -> Steps:

@@ -170,6 +170,8 @@ def test_pass_lists_the_runs_that_it_skipped(options, skipped, capsys):
     [
         (["-changes=-1"], "-changes must be at least 0"),
         (["-spares=1"], "-changes must be at least 1"),
+        (["-changes=1000000000", "-max-states=100"], "-changes is too large"),
+        (["-entries=40", "-crashes=30"], "-entries is too large"),
         (["-spares=3", "-changes=1"], "-spares must be at most 2"),
     ],
 )

@@ -282,8 +282,16 @@ def test_add_promote_and_demote_peer(
     stub: Stub, words: tuple[str, ...], change: dict[str, str], expected_output: str
 ) -> None:
     stub.on("PUT", MEMBERS_PATH)
+    stub.on("GET", MEMBERS_PATH, {"servers": SERVERS[:3]})
     assert run(*PREFIX, *words, NOMAD_ADDR=stub.address) == (0, expected_output, "")
-    assert json.loads(stub.requests[-1].body) == {"changes": [change]}
+    assert [json.loads(request.body) for request in stub.requests if request.body] == [{"changes": [change]}]
+
+
+def test_add_peer_does_not_demote_a_voter(stub: Stub) -> None:
+    stub.on("GET", MEMBERS_PATH, {"servers": [{"id": "[::1]:4647", "address": "[::1]:4647", "voter": True}]})
+    outcome = run(*PREFIX, "add-peer", "-peer-address=[0::1]:4647", NOMAD_ADDR=stub.address)
+    assert outcome == (0, 'Peer "[0::1]:4647" is already a voter\n', "")
+    assert not any(request.body for request in stub.requests)
 
 
 @pytest.mark.parametrize("is_voter", [False, True])

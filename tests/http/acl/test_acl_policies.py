@@ -147,3 +147,30 @@ def test_job_acl_logs_a_warning(server: AclServer) -> None:
         assert any(warning in line for line in lines)
     finally:
         log.close()
+
+
+@pytest.mark.parametrize("job", [{}, {"namespace": "default", "JobID": "web"}])
+def test_job_acl_reads_back(server: AclServer, job: dict[str, str]) -> None:
+    def read_back() -> list[Any]:
+        listed = server.ask("GET", "/v1/acl/policies?prefix=for-a-job").json
+        return [policy["JobACL"] for policy in (server.ask("GET", PATH).json, *listed)]
+
+    expected = {"Namespace": job.get("namespace", ""), "JobID": job.get("JobID", ""), "Group": "", "Task": ""}
+    assert server.ask("PUT", PATH, {"Name": "for-a-job", "JobACL": job}).status == 200
+    assert read_back() == [expected, expected]
+    assert server.ask("PUT", PATH, {"Name": "for-a-job"}).status == 200
+    assert read_back() == [None, None]
+
+
+@pytest.mark.parametrize("value", [5, "n" * 257])
+def test_job_acl_needs_short_strings(server: AclServer, value: object) -> None:
+    answer = server.ask("PUT", PATH, {"Name": "for-a-job", "JobACL": {"Namespace": value}})
+    assert answer.status == 400
+    assert "JobACL" in answer.text
+
+
+def test_empty_and_repeated_values_read_back(server: AclServer) -> None:
+    assert server.token("twice", "twice")["Policies"] == ["twice", "twice"]
+    assert server.ask("PUT", "/v1/namespace/bare", {"Name": "bare", "Meta": {}, "Capabilities": {}}).status == 200
+    namespace = server.ask("GET", "/v1/namespace/bare").json
+    assert (namespace["Meta"], set(namespace["Capabilities"].values())) == ({}, {None})
