@@ -78,7 +78,7 @@ def _sample_s(scenario: Scenario, failover: Failover, seed: int) -> float:
         case Cause.CRASH:
             world.crash(leader)
         case Cause.SILENCE:
-            world.pause(leader)
+            world.power_off(leader)
         case Cause.TRANSFER:
             world.submit(leader, TransferLeadership())
         case Cause.REMOVAL:
