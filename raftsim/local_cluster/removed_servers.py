@@ -31,22 +31,33 @@ class _Evidence(NamedTuple):
 def removed_servers(cluster: LocalCluster) -> list[str]:
     """Return the stopped servers that an operator has removed, once no election can need them."""
     down = [node for node in cluster.nodes.values() if node.state() == DEAD]
-    if not any(node.has_data() for node in cluster.nodes.values()):  # They're about to bootstrap a new cluster.
+    if not down or not any(node.has_data() for node in cluster.nodes.values()):  # Empty servers bootstrap again.
         return []
-    evidence = (_reported(cluster) or _stored(cluster)) if down else _Evidence()
-    removed = []
-    for node in down:
-        if node.plan.id in evidence.members or (node.raft_dir / PEERS_JSON).exists():
+    evidence = _reported(cluster, cluster.status()) or _stored(cluster)
+    return [node.plan.name for node in down if _update_mark(node, evidence)]
+
+
+def note_removals(cluster: LocalCluster, statuses: Sequence[NodeStatus]) -> None:
+    """Update the marks from a round of statuses."""
+    if evidence := _reported(cluster, statuses):
+        for node in list(cluster.nodes.values()):
+            _update_mark(node, evidence)
+
+
+def _update_mark(node: ClusterNode, evidence: _Evidence) -> bool:
+    """Return whether the server is removed. A peers.json file shows that an operator wants it back."""
+    is_wanted = node.plan.id in evidence.members or (node.raft_dir / PEERS_JSON).exists()
+    is_removed = not is_wanted and (node.plan.id in evidence.removed or node.removal_path.exists())
+    with suppress(OSError):  # A full disk must not keep the cluster from starting.
+        if is_removed:
+            mark_removed(node)
+        else:
             node.removal_path.unlink(missing_ok=True)
-        elif node.plan.id in evidence.removed or node.removal_path.exists():
-            with suppress(OSError):  # The log still has the record if the disk is full.
-                mark_removed(node)
-            removed.append(node.plan.name)
-    return removed
+    return is_removed
 
 
 def mark_removed(node: ClusterNode) -> None:
-    """Keep a stopped server down. Raises OSError."""
+    """Keep a server from starting with the rest of the cluster. Raises OSError."""
     node.directory.mkdir(exist_ok=True)
     node.removal_path.touch()
 
@@ -58,9 +69,9 @@ def removal_causes(statuses: Sequence[NodeStatus]) -> dict[str, str]:
     return next((dict(raft["why"].get("removed", {})) for raft in reporters), {})
 
 
-def _reported(cluster: LocalCluster) -> _Evidence | None:
+def _reported(cluster: LocalCluster, statuses: Sequence[NodeStatus]) -> _Evidence | None:
     """Return what the running servers prove, or None if they aren't a majority."""
-    statuses, spec = cluster.status(), cluster.plan.spec
+    spec = cluster.plan.spec
     if current_configuration(statuses) is None:
         return None
     membership = {cluster.nodes[status.name].plan.id: status.membership for status in statuses}

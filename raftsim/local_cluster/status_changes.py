@@ -12,6 +12,7 @@ from raftsim.local_cluster.link_fault_groups import CUT, LinkFaultGroup, LinkFau
 from raftsim.local_cluster.membership import current_configuration
 from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, REPORT_DELAY_S, RoleReport
 from raftsim.local_cluster.product_node import Member
+from raftsim.local_cluster.removed_servers import note_removals
 from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.server.status_types import ConfigurationStatus
 
@@ -74,6 +75,8 @@ class StatusChanges:
         old_pids = {name: pid for name, (pid, _) in self._processes.items()}
         previous_query, self._queried_at = self._queried_at, time.time()
         self.statuses = self._cluster.status()
+        if self._cluster.plan.spec.program:  # Its disks can't be read once it has stopped.
+            note_removals(self._cluster, self.statuses)
         is_complete = all(status.raft or status.process != RUNNING for status in self.statuses)
         self._next_query_s = time.monotonic() + (QUIET_S if is_complete else 0.0)
         faults = [change for status in self.statuses for change in self._process(status)] + self._link_changes()
