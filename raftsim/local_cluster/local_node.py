@@ -23,6 +23,7 @@ from raftsim.agent.server_files import FAULTS, NODE_ID
 from raftsim.base import system
 from raftsim.base.log_markers import ERROR_PREFIX, IN_ACTION_LOG, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
 from raftsim.base.mount_points import remove_directory
+from raftsim.local_cluster.atomic_files import write_atomically
 from raftsim.local_cluster.cluster_spec import NodePlan, with_dotted_keys
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
@@ -107,10 +108,8 @@ class ClusterNode:
 
     def write_config(self, config: dict[str, Any]) -> None:
         self.directory.mkdir(parents=True, exist_ok=True)
-        path = self.directory / CONFIG
-        path.touch()
-        path.chmod(0o600)  # restrict access before writing the key
-        path.write_text(json.dumps(config, indent=2) + "\n")
+        text = json.dumps(config, indent=2) + "\n"
+        write_atomically(self.directory / CONFIG, text, mode=0o600, is_durable=True)  # It holds the gossip key.
 
     def set_peer_protocol(self, peer_protocol: int) -> None:
         """Make the next process use this peer protocol, to emulate an older version of raftsim."""
@@ -162,7 +161,7 @@ class ClusterNode:
         if self.plan.id != self.plan.rpc_address:
             server_dir = Path(self.plan.data_dir) / "server"
             server_dir.mkdir(parents=True, exist_ok=True)
-            (server_dir / NODE_ID).write_text(self.plan.id)
+            write_atomically(server_dir / NODE_ID, self.plan.id, is_durable=True)
 
     def wipe(self) -> None:
         """Delete the Raft log and snapshots. Raises ClusterError on failure."""
@@ -502,11 +501,3 @@ def read_object(path: Path) -> dict[str, Any]:
         return dict(json.loads(path.read_bytes()))
     except OSError, ValueError, TypeError:
         return {}
-
-
-def write_atomically(path: Path, text: str) -> None:
-    """Atomically write a file that other threads and processes may be reading."""
-    path.parent.mkdir(exist_ok=True)
-    temp_path = path.with_suffix(".tmp")
-    temp_path.write_text(text)
-    temp_path.replace(path)

@@ -19,10 +19,11 @@ from typing import Any, ClassVar, Final, NamedTuple, cast
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
 from raftsim.base.child_interpreter import python_command
+from raftsim.local_cluster.atomic_files import write_atomically
 from raftsim.local_cluster.cluster_spec import BACKEND_HOST, ClusterSpec, NodePlan, with_dotted_keys
 from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_atomically
+from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers
 from raftsim.local_cluster.relay import Relay
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import LOOPBACK
