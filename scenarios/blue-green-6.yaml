@@ -18,11 +18,12 @@ steps:
     as: green
   - until: {voters: 6, converged: true}
 
-  # Kill the old servers too early.
-  - crash: {others: green}
+  # Delete the old servers too early.
+  - power_off: {others: green}
     as: blue
   - until: {leader: none}
     within: 5s
+  - run: 4s  # Until their election timeouts expire, the new servers still forward requests to the silent leader.
   - operator: {node: green, delete: "/v1/operator/raft/peer?id=${blue}"}
     status: 500
     body: No cluster leader
@@ -37,7 +38,7 @@ steps:
   - until: {leader: one, not: [blue]}
   - remove: blue
   - until: {voters: 3, converged: true}
-  - crash: blue
+  - power_off: blue
   - put: 10
     via: leader
 

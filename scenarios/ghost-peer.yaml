@@ -12,9 +12,9 @@ cluster: {nodes: 4, heartbeat: 100ms, election: [500ms, 1s]}
 steps:
   - until: {leader: one, voters: 4}
   - put: 10
-  - crash: follower:1
-    wipe: true
+  - power_off: follower:1
     as: ghost
+  - wipe: ghost
 
   # After a restart, the other servers no longer know the dead server's name, but it's still listed as a voter.
   - crash: {others: ghost}

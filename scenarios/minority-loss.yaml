@@ -15,9 +15,9 @@ steps:
   - until: {leader: one, voters: 5}
     as: chief
   - put: 10
-  - crash: follower:1
+  - power_off: follower:1
     as: first
-  - crash: follower:2
+  - power_off: follower:2
     as: second
   - put: 10
     via: chief

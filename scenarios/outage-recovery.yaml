@@ -19,9 +19,10 @@ steps:
   - until: {converged: true}
   - pick: follower:1
     as: survivor
-  - crash: {others: survivor}
-    wipe: true
+  - power_off: {others: survivor}
     as: lost
+  - wipe: lost
+  - run: 4s  # The survivor only notices when its election timeout expires.
 
   # The survivor rejects all changes, but it still serves stale reads.
   - operator: {node: survivor, delete: "/v1/operator/raft/peer?id=${lost}"}

@@ -33,7 +33,7 @@ steps:
   - put: {count: 60, clients: 20}
     wait: false
   - run: 5ms
-  - crash: all
+  - power_off: all
   - restart: all
   - until: {converged: true}
   - put: 10

@@ -11,7 +11,7 @@ cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
 steps:
   - until: {leader: one}
   - put: 10
-  - crash: all
+  - power_off: all
   - restart: all
   - put: {count: 64, keys: 64, clients: 64}
     wait: false

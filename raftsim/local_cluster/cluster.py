@@ -257,6 +257,13 @@ class LocalCluster:
             raise ClusterError(f"{node.plan.name} is not running")
         return self._log_node_action(action_log.CRASH, node)
 
+    def power_off(self, selector: str) -> str:
+        """Silence a node until it's restarted, as if its host had lost power."""
+        with self.locked():
+            node = self.select(selector)
+            node.power_off()
+        return self._log_node_action(action_log.POWER_OFF, node)
+
     def stop_node(self, selector: str) -> str:
         """Stop one node with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""
         with self.locked():
@@ -337,7 +344,8 @@ class LocalCluster:
         """Kill a node and delete its Raft state. The node stays down until it's restarted."""
         with self.locked():
             node = self.select(selector)
-            node.kill()
+            if not node.is_powered_off():  # Its host stays silent.
+                node.kill()
             node.wipe()
             store_faults(node, {"disk": {}})  # The new disk is healthy.
         return self._log_node_action(action_log.WIPE, node)

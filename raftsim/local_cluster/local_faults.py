@@ -8,7 +8,6 @@ from raftsim.agent.process import DEAD, PAUSED
 from raftsim.faults.fault import AnyFault, EffectCount
 from raftsim.faults.kinds.processes import PoweredHosts, WipeableProcesses
 from raftsim.faults.table import FaultTable
-from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import FaultRejected
 
@@ -46,8 +45,7 @@ class LocalFaults(WipeableProcesses, PoweredHosts):
         self.cluster.kill(name)
 
     def power_off(self, name: str) -> None:
-        self.cluster.nodes[name].power_off()
-        action_log.note(self.cluster.directory, action_log.Action(time.time(), action_log.POWER_OFF, name))
+        self.cluster.power_off(name)
 
     def stop(self, name: str) -> None:
         self.cluster.stop_node(name)

@@ -8,7 +8,7 @@ from typing import Any, Final
 from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import Isolate
-from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
+from raftsim.faults.kinds.processes import Crash, Pause, PowerOff, Stop, Wipe
 from raftsim.http.logged_changes import RULES, Replay, route_of
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster_spec import Plan
@@ -127,7 +127,7 @@ class ScenarioFromLog(RecordedSteps):
             if event.what == action_log.START and name not in self._started:
                 self._started.add(name)
                 return  # a scenario's servers are already running when it starts
-        elif event.what in (Stop.name, Crash.name, Wipe.name):
+        elif event.what in (Stop.name, Crash.name, PowerOff.name, Wipe.name):
             self._up.discard(name)
         if name not in self._known and event.what in (*_VERBS, action_log.RESTART):
             return  # A scenario only has the servers that have joined.

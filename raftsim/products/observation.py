@@ -215,6 +215,7 @@ class LocalProcess:
     cluster: str = ""  # the value for -name, or "" if there's only one local cluster
     running: bool = True
     paused: bool = False
+    is_powered_off: bool = False
     stop_reason: str = ""  # why it exited, if its log says so
     api_address: str = ""
     raft_address: str = ""

@@ -9,6 +9,7 @@ ON_SERVER: Final = "on {name}: "  # starts an instruction that must be carried o
 Operation = Literal[
     "stop",
     "crash",
+    "power_off",
     "wipe",
     "start",  # a member that has its data
     "start empty",  # a member that has lost its data
@@ -29,7 +30,18 @@ Operation = Literal[
 ]
 
 Action = Literal[
-    "command", "stop", "kill", "start", "wipe", "provision", "readdress", "unseal", "wait", "verify", "manual"
+    "command",
+    "stop",
+    "kill",
+    "power_off",
+    "start",
+    "wipe",
+    "provision",
+    "readdress",
+    "unseal",
+    "wait",
+    "verify",
+    "manual",
 ]
 
 
@@ -75,6 +87,7 @@ def process_procedures(process: str, *after_start: Instruction) -> dict[Operatio
     return {
         "stop": Procedure((on_server("stop", f"stop {process}"),)),
         "crash": Procedure((on_server("kill", f"kill {process} with SIGKILL"),)),
+        "power_off": Procedure((on_server("power_off", "cut the host's power"),)),
         "wipe": Procedure((on_server("wipe", "delete the contents of the data directory"),)),
         "start": Procedure((on_server("start", f"start {process}"), *after_start)),
     }

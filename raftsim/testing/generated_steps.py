@@ -3,7 +3,7 @@
 from typing import Final
 
 from raftsim.faults.kinds.links import Isolate
-from raftsim.faults.kinds.processes import Crash, Pause
+from raftsim.faults.kinds.processes import Crash, Pause, PowerOff
 from raftsim.testing.tested_cluster import Step
 
 _SERVERS: Final = ("leader", "leader", "follower")
@@ -14,6 +14,7 @@ LISTED_FAULTS: Final[list[Step]] = [
     *({"run": time} for time in _TIMES),
     *({"disk": {"node": server, "stall": time}} for server in ("leader", "follower") for time in _TIMES),
     {"clock": {"node": "follower", "rate": 1.5}},
+    {PowerOff.name: "leader"},
 ]
 # These selectors aren't random, so that deleting a step while shrinking doesn't change the later steps' servers.
 _TARGETS: Final = ("leader", "follower:1", "follower:2", ["follower:1", "follower:2"], ["leader", "follower:1"])
@@ -24,6 +25,7 @@ SINGLE_FAULTS: Final[list[Step]] = [
     *({"disk": {"node": servers, "stall": "1s"}} for servers in _TARGETS),
     {"partition": [["leader", "follower:1"], {"others": ["leader", "follower:1"]}]},
     {"clock": {"node": "follower:1", "rate": 1.5}},
+    *({PowerOff.name: server} for server in ("leader", "follower:1")),
 ]
 # Changing several voters takes joint consensus. Only `minority` can select servers that are down.
 CHANGES: Final[list[Step]] = [

@@ -165,7 +165,8 @@ class _Storm:
             self._crash(list(self._names), restarts=True)
 
     def _crash(self, servers: str | Sequence[str], *, restarts: bool) -> None:
-        self._steps.append({"stop" if self._chance(0.2) else "crash": servers})
+        (verb,) = self._rng.choices(("stop", "crash", "power_off"), (1, 3, 1))
+        self._steps.append({verb: servers})
         if restarts:
             self._wait(*_GAPS)
             self._add(restart="all")

@@ -13,7 +13,7 @@ cluster: {nodes: [{id: n1}, {id: n2}, {id: n3}, {id: n4, up: false}]}
 steps:
   - until: {leader: one}
   - put: 10
-  - crash: follower:1
+  - power_off: follower:1
     as: dead
   - run: 20s
   - restart: dead

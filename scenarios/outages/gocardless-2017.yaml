@@ -15,7 +15,7 @@ cluster:
 
 steps:
   - put: 10
-  - crash: primary
+  - power_off: primary
   - run: 20s
   - restart: primary
   - until: {converged: true}

@@ -10,7 +10,7 @@ from raftsim.server.node_settings import NodeSettings
 
 _CUTS: Final = frozenset({"isolate", "partition", "link", "pause", "hold"})  # a leader may miss its replacement
 _HANDOVERS: Final = frozenset({"transfer", "leave"})
-_STOPS: Final = frozenset({"crash", "stop", "wipe"})
+_STOPS: Final = frozenset({"crash", "power_off", "stop", "wipe"})
 CAUSES: Final = {  # event -> the steps and background faults that can cause it
     coverage.DEPOSED: _CUTS | _HANDOVERS,
     coverage.TWO_LEADERS: _CUTS,

@@ -41,7 +41,7 @@ class ActionRunner:
         """Start the action for a key, and return immediately. `cursor` is the selected server's name, if any."""
         with self._lock:
             if self._is_busy(key, cursor):
-                self.report = Report(f"Still waiting for the outcome of the previous {key.name.lower()}.")
+                self.report = Report(f"Still waiting for the outcome of the previous {key.label}.")
                 return
             self._pending[key, cursor] += 1
             self._latest += 1

@@ -9,7 +9,7 @@ from raftsim.cli.dashboard.cluster_view import DOWN, ClusterView, ServerView
 from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.shell_commands import Command, cluster_command, curl_command
 from raftsim.cli.dashboard.write_check import WriteCheck
-from raftsim.faults.kinds.processes import Crash
+from raftsim.faults.kinds.processes import Crash, PowerOff
 from raftsim.local_cluster.api_requests import Outcome, Result, change_request, removal_request, send
 from raftsim.local_cluster.cluster import LEADER, LocalCluster
 from raftsim.local_cluster.errors import ClusterError, FaultRejected
@@ -56,6 +56,7 @@ class Actions:
         """Return the action for a key without running it. Raises NotApplicable."""
         return {
             Key.KILL: self._kill,
+            Key.POWER_OFF: self._power_off,
             Key.ISOLATE: self._isolate,
             Key.RESTART: self._restart,
             Key.HEAL: self._heal,
@@ -65,12 +66,16 @@ class Actions:
         }[key](view)
 
     def _kill(self, view: ClusterView) -> Action:
-        server = view.selected or _leader(view, "There's no leader to kill.")
-        name = server.name
-        if server.role == DOWN:
-            raise NothingToChange(f"{name} is not running. Press r to restart it.")
+        name = _server_to_take_down(view, "There's no leader to kill.")
         words = "node kill", view.cursor or LEADER
         return self._on_cluster(f"Kill {name}", words, lambda faults: f"Killed {faults.inject(Crash, name)}")
+
+    def _power_off(self, view: ClusterView) -> Action:
+        name = _server_to_take_down(view, "There's no leader to power off.")
+        words = "node power-off", view.cursor or LEADER
+        return self._on_cluster(
+            f"Power off {name}", words, lambda faults: f"Powered off {faults.inject(PowerOff, name)}"
+        )
 
     def _isolate(self, view: ClusterView) -> Action:
         if len(view.servers) == 1:
@@ -205,6 +210,14 @@ class Actions:
     def _over_http(self, title: str, node: ClusterNode, request: ApiRequest, success: str) -> Action:
         command = curl_command(self._cluster, node, request)
         return Action(title, command, lambda: send(self._cluster, node, request, success))
+
+
+def _server_to_take_down(view: ClusterView, without_leader: str) -> str:
+    """Return the name of the selected server, or else the leader's. Raises NotApplicable."""
+    server = view.selected or _leader(view, without_leader)
+    if server.role == DOWN:
+        raise NothingToChange(f"{server.name} is not running. Press r to restart it.")
+    return server.name
 
 
 def _peer_to_remove(view: ClusterView) -> ServerView:

@@ -20,6 +20,7 @@ _UNFINISHED: Final = re.compile(r"\x1b(\[[ -?]{0,32}|O)?\Z")
 
 class Key(StrEnum):
     KILL = "k"
+    POWER_OFF = "o"
     ISOLATE = "i"
     RESTART = "r"
     HEAL = "h"
@@ -28,6 +29,10 @@ class Key(StrEnum):
     ADD = "a"
     HELP = "?"
     QUIT = "q"
+
+    @property
+    def label(self) -> str:
+        return self.name.lower().replace("_", "-")
 
 
 class KeyDecoder:

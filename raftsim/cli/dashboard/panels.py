@@ -22,6 +22,7 @@ from raftsim.local_cluster.api_requests import Outcome
 
 KEY_HELP: Final = {
     Key.KILL: "Kill the leader",
+    Key.POWER_OFF: "Power off the leader",
     Key.ISOLATE: "Isolate the leader",
     Key.RESTART: "Restart a stopped server",
     Key.HEAL: "Heal all links",
@@ -155,10 +156,16 @@ def hint_lines(canvas: Canvas, hint: str) -> list[Text]:
 def key_bar(canvas: Canvas) -> list[Text]:
     """Return the list of keys, or only the essential keys if they don't all fit in two lines."""
     separator = " " if canvas.has_color else ":"
-    entries = {key: Text.assemble((key.value, KEY_STYLE), separator, key.name.lower()) for key in Key}
+    entries = {key: Text.assemble((key.value, KEY_STYLE), separator, key.label) for key in Key}
     all_keys = list(entries.values())
-    half = len(all_keys) // 2
-    for rows in ([all_keys], [all_keys[:half], all_keys[half:]], [[entries[Key.HELP], entries[Key.QUIT]]]):
+    common_keys = [entry for key, entry in entries.items() if key is not Key.POWER_OFF]  # The help still lists it.
+    half = len(common_keys) // 2
+    for rows in (
+        [all_keys],
+        [common_keys],
+        [common_keys[:half], common_keys[half:]],
+        [[entries[Key.HELP], entries[Key.QUIT]]],
+    ):
         lines = [Text.assemble(" ", Text("  ").join(row)) for row in rows]
         if all(line.cell_len <= canvas.width for line in lines):
             break

@@ -8,7 +8,7 @@ from typing import Any, Final
 from urllib.parse import unquote
 
 from raftsim.faults.kinds.links import Isolate
-from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
+from raftsim.faults.kinds.processes import Crash, Pause, PowerOff, Stop, Wipe
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.history import HistoryEvent
 from raftsim.ops.drill.session import DrillRecord
@@ -20,12 +20,13 @@ OUTAGE_S: Final = 1.5  # gap between successful writes above which the cluster i
 GRADES: Final = "ABCD"  # each penalty lowers the grade by one level
 FAILED: Final = "F"  # the cluster wasn't repaired
 _FAULT_REQUEST: Final = "path=/v1/raftsim/fault"  # fault requests, which 'raftsim cluster' also logs as actions
-_STOPS: Final = (Crash.name, Stop.name)
+_STOPS: Final = (Crash.name, PowerOff.name, Stop.name)
 _HARMFUL: Final = (*_STOPS, Pause.name, Wipe.name, Isolate.name)
 _ACTION_LABELS: Final = {
     action_log.START: "started",
     Stop.name: "stopped",
     Crash.name: "killed",
+    PowerOff.name: "powered off",
     action_log.RESTART: "restarted",
     Pause.name: "paused",
     action_log.RESUME: "resumed",

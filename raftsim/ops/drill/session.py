@@ -38,6 +38,7 @@ MARK: Final = "by=drill"  # marks the requests that come from the drill rather t
 WARMUP_S: Final = (5.0, 20.0)  # the range of delays before the first fault
 FAULT_STEPS: Final = {
     "crash": "killed",
+    "power_off": "powered off",
     "isolate": "isolated",
     "pause": "paused",
     "stop": "stopped",

@@ -1,4 +1,7 @@
-"""Lists what else can fail during a plan: a server, its disk, a link, or a whole zone."""
+"""Lists what else can fail during a plan: a server, its disk, a link, or a whole zone.
+
+A server or a zone fails by losing power, because a silent failure takes longer to notice than a crash.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -29,9 +32,9 @@ class Failure:
             ends = list(self.servers)
             return [{"link": {"from": ends, "to": ends, "cut": True}}]
         if self.kind == ZONE:
-            return [{"crash": list(self.servers)}]
+            return [{"power_off": list(self.servers)}]
         (name,) = self.servers
-        return [{"crash": name}] if self.kind == DIES else [{"wipe": name}, {"restart": name}]
+        return [{"power_off": name}] if self.kind == DIES else [{"wipe": name}, {"restart": name}]
 
     @property
     def repair(self) -> list[Step]:

@@ -9,7 +9,7 @@ from typing import Final
 from raftsim.ops.plan.forecast import Prediction
 from raftsim.ops.plan.step_effects import Move
 
-_ENDS_LEADERSHIP: Final = frozenset({"stop", "crash", "wipe", "demote", "leave", "remove running"})
+_ENDS_LEADERSHIP: Final = frozenset({"stop", "crash", "power_off", "wipe", "demote", "leave", "remove running"})
 
 
 def uncertain_leader_changes(leader: str, predictions: Sequence[Prediction]) -> Iterator[int]:

@@ -203,6 +203,7 @@ def _require_up(name: str, state: ClusterState) -> None:
 _EFFECTS: Final[Mapping[Operation, Callable[[str, ClusterState], ClusterState]]] = {
     "stop": _stop,
     "crash": _stop,
+    "power_off": _stop,
     "wipe": _wipe,
     "start": _start,
     "start empty": _start_empty,

@@ -188,7 +188,7 @@ class _Writer:
         name, operation = move.server, move.operation
         label = self._id(name).label
         leader_command = self._product.leader_command or self._product.members
-        if operation in ("stop", "crash", "wipe"):
+        if operation in ("stop", "crash", "power_off", "wipe"):
             if any(state.tolerance < 0 for state in states):
                 return self._verify("the servers have stopped. The cluster has no quorum now", {}, "")
             return self._verify(f"the cluster has a leader other than {label}", {"leader": ANY_LEADER}, leader_command)

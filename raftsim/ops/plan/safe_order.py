@@ -20,8 +20,8 @@ from raftsim.scenario.language.yaml_output import Step, scalars, verb_of
 from raftsim.scenario.model import selectors
 
 MAX_DEAD_ENDS: Final = 5000
-_OUTAGES: Final = frozenset({"stop", "crash", "wipe", "remove", "leave", "demote"})
-_STOPS: Final = frozenset({"stop", "crash", "wipe"})
+_OUTAGES: Final = frozenset({"stop", "crash", "power_off", "wipe", "remove", "leave", "demote"})
+_STOPS: Final = frozenset({"stop", "crash", "power_off", "wipe"})
 
 
 class NoOrder(Exception):

@@ -13,7 +13,7 @@ from raftsim.products.procedures import Operation
 from raftsim.scenario.language.yaml_output import Step, verb_of
 
 MEMBERSHIP_VERBS: Final = frozenset({"add", "add voter", "promote", "demote", "leave", "remove"})
-_PROCESS_VERBS: Final = frozenset({"stop", "crash", "wipe", "start", "readdress"})
+_PROCESS_VERBS: Final = frozenset({"stop", "crash", "power_off", "wipe", "start", "readdress"})
 _HARMLESS_KEYS: Final = frozenset({"as", "retry", "within", "via"})
 _CHANGE_VERBS: Final = {"voter": "promote", "non-voter": "demote", "remove": "remove"}  # additions come first
 

@@ -62,6 +62,7 @@ def local_process(node: ClusterNode, scheme: str, cluster_name: str = "") -> Loc
         cluster=cluster_name,
         running=state != DEAD,
         paused=state == PAUSED,
+        is_powered_off=node.is_powered_off(),
         stop_reason=node.stop_reason() if state == DEAD else "",
         api_address=f"{scheme}://{node.plan.http_address}",
         raft_address=node.plan.rpc_address,

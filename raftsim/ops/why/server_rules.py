@@ -43,6 +43,8 @@ def server_findings(case: Case) -> Iterator[Finding]:
 def _down(server: Server, case: Case) -> _Problem:
     process = server.process
     predicate = f"stopped: {process.stop_reason}" if process and process.stop_reason else "is down"
+    if process and process.is_powered_off:
+        predicate = "has lost power"
     steps = (repair_steps.start(server, case), *repair_steps.remove_if_lost(server, case))
     confidence = Confidence.PROVEN if process else Confidence.LIKELY
     return _Problem(Cause.DOWN, confidence, predicate + _membership_remark(server, case), steps)

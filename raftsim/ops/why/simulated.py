@@ -73,6 +73,7 @@ class SimulatedMonitor:
             name=host.name,
             running=host.node is not None,
             paused=host.is_paused(),
+            is_powered_off=not host.has_power,
             stop_reason=host.halted,
             api_address=_api_address(host),
             raft_address=host.info.address,
@@ -100,7 +101,7 @@ def _api_address(host: Host) -> str:
 
 def _reach(host: Host) -> Reachability:
     if host.node is None:
-        return Reachability.REFUSED
+        return Reachability.REFUSED if host.has_power else Reachability.SILENT
     return Reachability.SILENT if host.is_paused() else Reachability.OK
 
 

@@ -12,7 +12,7 @@ from raftsim.base.errors import Refused
 from raftsim.base.phrases import listed
 from raftsim.faults.fault import AnyFault
 from raftsim.faults.kinds.links import ChangeLinks, Isolate, LinkFault
-from raftsim.faults.kinds.processes import Crash, Pause
+from raftsim.faults.kinds.processes import Crash, Pause, PowerOff
 from raftsim.faults.table import Repair, out_of_service
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.clear_faults import clear_faults
@@ -44,6 +44,7 @@ class ObservedFaults(NamedTuple):
     crashed: frozenset[str] = frozenset()
     paused: frozenset[str] = frozenset()
     isolated: frozenset[str] = frozenset()
+    powered_off: frozenset[str] = frozenset()  # a subset of `crashed`
 
 
 class LiveInteractiveSteps:
@@ -190,6 +191,7 @@ def observe_faults(cluster: LocalCluster, links: LinkFaults) -> ObservedFaults:
         frozenset(name for name, state in states.items() if state == DEAD),
         frozenset(name for name, state in states.items() if state == PAUSED),
         frozenset(states) - connected if links else frozenset(),
+        frozenset(name for name, node in cluster.nodes.items() if node.is_powered_off()),
     )
 
 
@@ -198,7 +200,8 @@ def changes(before: ObservedFaults, after: ObservedFaults) -> Iterator[Step]:
     for verb, names in (
         ("resume", before.paused - after.paused - after.crashed),
         ("restart", before.crashed - after.crashed),
-        (Crash.name, after.crashed - before.crashed),
+        (Crash.name, after.crashed - before.crashed - after.powered_off),
+        (PowerOff.name, after.powered_off - before.crashed),
         (Pause.name, after.paused - before.paused),
     ):
         yield from ({verb: name} for name in sorted(names))

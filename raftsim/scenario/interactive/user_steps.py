@@ -35,6 +35,7 @@ NAME: Final = "by-hand"
 # The reply for each step. {} is replaced with the step's subject, and "" means the step's last output line.
 STEPS: Final = {
     "crash": "killed {}",
+    "power_off": "powered off {}",
     "restart": "restarted {}",
     "stop": "stopped {}",
     "pause": "paused {}",
@@ -66,6 +67,7 @@ WITHOUT_LEADER: Final = {
     "put": "nothing was written",
     "get": "nothing was read",
     "crash": "no server was killed",
+    "power_off": "no server was powered off",
     "isolate": "no server was isolated",
     "remove": "no server was removed",
     "transfer": "there's no leadership to transfer",

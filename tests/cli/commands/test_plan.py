@@ -267,7 +267,7 @@ def test_replay_shows_the_outage_rather_than_an_earlier_risk(mine: str, capsys: 
     result = json.loads(capsys.readouterr().out)
     assert (result["outcome"], result["step"], result["worst_step"]) == ("outage", 1, 2)
     scenario = Path(result["scenario"]).read_text()
-    assert ("stop: n3" in scenario, "crash" in scenario) == (True, False)
+    assert ("stop: n3" in scenario, "power_off" in scenario) == (True, False)
 
 
 def test_runbook_steps_match_the_printed_runbook(mine: str, capsys: Capture) -> None:

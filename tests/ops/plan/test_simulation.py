@@ -88,7 +88,7 @@ def test_each_step_runs_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(run_phases, "start_step", count)
     rehearse(plan(THREE, "transfer n2; wait 1s; transfer n3"))
     assert (verbs["transfer"], verbs["run"]) == (2, 1)
-    assert verbs["crash"] == 4 * 3  # each server, at the start, after both steps, and after the wait
+    assert verbs["power_off"] == 4 * 3  # each server, at the start, after both steps, and after the wait
 
 
 def test_copy_replays_the_steps_since_the_last_saved_state(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -57,6 +57,8 @@ class Operator:
                 servers.stop(step.server, leaves=step.leaves)
             case "kill":
                 servers.kill(step.server)
+            case "power_off":
+                servers.power_off(step.server)
             case "wipe":
                 servers.wipe(step.server)
             case "start":

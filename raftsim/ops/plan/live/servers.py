@@ -150,6 +150,10 @@ class Servers:
     def kill(self, name: str) -> None:
         self._nodes[name].kill()
 
+    def power_off(self, name: str) -> None:
+        if name in self.running():
+            self._nodes[name].power_off()
+
     def wipe(self, name: str) -> None:
         node = self._nodes[name]
         node.kill()

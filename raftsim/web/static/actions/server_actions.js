@@ -25,6 +25,7 @@ export function serverActions(name, run) {
   const isIsolated = [...servers.keys()].every((other) => other === name || cuts.has(`${other} ${name}`));
   return [
     up ? { label: "Kill", step: { crash: name }, key: "x" } : { label: "Restart", step: { restart: name }, key: "x" },
+    up && { label: "Power off", step: { power_off: name } },
     up && !paused && { label: "Pause", step: { pause: name }, key: "p" },
     paused && { label: "Resume", step: { resume: name }, key: "p" },
     isIsolated

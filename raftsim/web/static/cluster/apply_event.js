@@ -132,7 +132,7 @@ const HANDLERS = {
   wipe: (server) => void Object.assign(server, newServer()),
   fault(_, words, { time }, state) {
     const [verb, src, dst] = words;
-    const killed = verb === "crash" && state.servers.get(src);
+    const killed = (verb === "crash" || verb === "power off") && state.servers.get(src);
     if (killed) killed.up = false; // the server's own crash event comes next
     if (verb === "cut") state.cuts = new Set(state.cuts).add(`${src} ${dst}`);
     else if (verb === "heal") state.cuts = new Set();

@@ -20,6 +20,7 @@ _WRITE_TIMEOUT_S = 15
 # The `raftsim cluster` commands that inject each of the catalog's faults. {a} and {b} are different servers.
 COMMANDS = {
     "crash": ["node kill {a}"],
+    "power_off": ["node power-off {a}"],
     "stop": ["node stop {a}"],
     "wipe": ["node wipe {a}"],
     "pause": ["node pause {a}"],
