@@ -1,14 +1,13 @@
 """Run every session that a release needs on one commit, and record the results. `nox -t full` calls this script.
 
 A session runs only if the commit has no result for it, so repeating the command resumes an interrupted check.
+An earlier commit's pass counts if none of the files that the session covers has changed since.
 """
 
 import argparse
 import fcntl
-import hashlib
 import json
 import os
-import re
 import signal
 import subprocess
 import sys
@@ -20,16 +19,12 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import IO, Literal
 
+from covering_sessions import CheckError, changed_files, covering, output_of
+
 NOX = (sys.executable, "-m", "nox")
 TAG = "release"
-CHANGELOG = "CHANGELOG.md"
-VERSION_FILE = "raftsim/__init__.py"
 
 Outcome = Literal["passed", "failed", "skipped", "interrupted"]
-
-
-class CheckError(Exception):
-    """Raised when the check can't start or continue."""
 
 
 @dataclass(frozen=True)
@@ -42,11 +37,11 @@ class Attempt:
 
 
 class Results:
-    """The attempts on one commit, and on the commits that differ from it only in the version and the changelog."""
+    """Every recorded attempt, and what those say about one commit."""
 
     def __init__(self, directory: Path, commit: str) -> None:
         self.commit = commit
-        self.directory = directory / fingerprint(commit)
+        self.directory = directory
         self.directory.mkdir(parents=True, exist_ok=True)
         self._file = self.directory / "results.json"
         try:
@@ -57,7 +52,16 @@ class Results:
             raise CheckError(f"{self._file} is corrupt ({error}). Delete it to start over.") from None
 
     def of(self, session: str) -> list[Attempt]:
-        return [attempt for attempt in self.attempts if attempt.session == session]
+        """Return the session's attempts that still count."""
+        return [attempt for attempt in self.attempts if attempt.session == session and self._counts(attempt)]
+
+    def _counts(self, attempt: Attempt) -> bool:
+        try:
+            changed = changed_files(attempt.commit, self.commit)
+        except CheckError:  # The commit is gone, for example after a rebase.
+            return False
+        # Any change may be the fix for a failure.
+        return not (covering(changed, [attempt.session]) if attempt.outcome == "passed" else changed)
 
     def decisive(self, session: str) -> Attempt | None:
         """Return the session's last attempt that passed or failed."""
@@ -75,27 +79,11 @@ class Results:
         draft.replace(self._file)
 
 
-def output_of(*command: str) -> str:
-    result = subprocess.run(command, capture_output=True, encoding="utf-8", check=False)
-    if result.returncode != 0:
-        raise CheckError(f"`{' '.join(command)}` failed:\n{result.stderr.rstrip()}")
-    return result.stdout
-
-
 def frozen_commit() -> str:
     """Return the commit that's checked out. Raises CheckError if the files differ from it."""
     if changes := output_of("git", "status", "--porcelain", "--untracked-files=normal"):
         raise CheckError(f"results belong to a commit, so commit or stash these changes:\n{changes.rstrip()}")
     return output_of("git", "rev-parse", "HEAD").strip()
-
-
-def fingerprint(commit: str) -> str:
-    """Hash a commit's files, except for the changelog and the version number."""
-    entries = output_of("git", "ls-tree", "-r", commit).splitlines()
-    others = [entry for entry in entries if entry.partition("\t")[2] not in (CHANGELOG, VERSION_FILE)]
-    source = output_of("git", "show", f"{commit}:{VERSION_FILE}")
-    unversioned = re.sub(r'^__version__ = "[\w.+!]+"$', "__version__", source, count=1, flags=re.MULTILINE)
-    return hashlib.sha256("\n".join([*others, unversioned]).encode()).hexdigest()[:16]
 
 
 def release_sessions() -> list[str]:
@@ -179,6 +167,7 @@ def parse_arguments() -> argparse.Namespace:
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--status", action="store_true", help="print the table without running anything")
     mode.add_argument("--rerun", action="store_true", help="repeat failed sessions; the table still lists the failure")
+    mode.add_argument("--covering", metavar="COMMIT", help="only list the sessions that cover the changes since COMMIT")
     parser.add_argument("--results", type=Path, default=Path("build/release"), help="default: %(default)s")
     return parser.parse_args()
 
@@ -186,6 +175,9 @@ def parse_arguments() -> argparse.Namespace:
 def check(options: argparse.Namespace) -> bool:
     """Run the pending sessions, print the table, and return whether every session has passed."""
     commit, sessions = frozen_commit(), release_sessions()
+    if options.covering:
+        sys.stdout.writelines(f"{name}\n" for name in covering(changed_files(options.covering, commit), sessions))
+        return True
     if unknown := [name for name in options.sessions if name not in sessions]:
         raise CheckError(f'unknown session "{unknown[0]}". Choose from: {", ".join(sessions)}')
     pending = {"didn't run", "failed"} if options.rerun else {"didn't run"}

@@ -101,3 +101,15 @@ def test_only_the_release_check_measures_growth():
     benchmark = (("python", "-m", "benchmarks.growth"), None)
     assert benchmark in commands("--tags", "release")
     assert benchmark not in commands()
+
+
+def test_covering_sessions_name_real_sessions_markers_and_files():
+    table = tomllib.loads((ROOT / ".ci/covering_sessions.toml").read_text())
+    nox = (sys.executable, "-m", "nox", "--list", "--json", "--tags", "release")
+    sessions = {entry["name"] for entry in json.loads(subprocess.check_output(nox, cwd=ROOT))}
+    lists = [table["always"], *table["markers"].values(), *(rule["sessions"] for rule in table["rules"])]
+    assert {name for names in lists for name in names} == sessions
+    assert set(table["markers"]) <= set(MARKERS)
+    for rule in table["rules"]:
+        for pattern in (*rule.get("paths", ()), *(f"raftsim/{name}" for name in rule.get("packages", ()))):
+            assert any(ROOT.glob(pattern)), pattern

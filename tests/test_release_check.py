@@ -35,6 +35,11 @@ def check(session):
 for name in "abc":
     nox.session(check, name=name, python=False, tags=["release"])
 """
+RULES = """
+always = ["a"]
+markers = {slow = ["c"]}
+rules = [{packages = ["web"], sessions = ["b"]}, {paths = ["docs/**"], sessions = []}]
+"""
 FULL = (sys.executable, "-m", "nox", "-t", "full", "--")
 PASSED, FAILED, NOT_RUN = "passed", "failed", "didn't run"
 
@@ -44,7 +49,9 @@ def _repository(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("build").mkdir()
     Path("raftsim").mkdir()
-    shutil.copy(TESTS.parent / ".ci/release_check.py", ".")
+    for script in ("release_check.py", "covering_sessions.py"):
+        shutil.copy(TESTS.parent / ".ci" / script, ".")
+    Path("covering_sessions.toml").write_text(RULES)
     for name in "abc":
         Path(f"build/{name}.sh").touch()
     git("init")
@@ -59,6 +66,7 @@ def git(*arguments):
 
 def commit(files):
     for name, text in files.items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
         Path(name).write_text(text)
     git("add", ".")
     git("commit", "--allow-empty", "-m", "change")
@@ -144,7 +152,7 @@ def test_one_check_runs_at_a_time_and_resumes_after_a_kill():
     assert sessions_run() == "abbc"
 
 
-def test_results_carry_over_only_if_just_the_version_and_the_changelog_change():
+def test_every_result_carries_over_if_just_the_version_and_the_changelog_change():
     checked = git("rev-parse", "HEAD")[:9]
     check()
     released = commit({"raftsim/__init__.py": '__version__ = "1.0"\n', "CHANGELOG.md": "## 1.0\n"})
@@ -157,6 +165,33 @@ def test_results_carry_over_only_if_just_the_version_and_the_changelog_change():
         git("reset", "--hard", released)
         commit(change)
         assert verdicts(check("--status")) == [NOT_RUN] * 3
+
+
+@pytest.mark.parametrize(
+    ("files", "repeated"),
+    [
+        ({"docs/page.md": ""}, "a"),
+        ({"raftsim/web/page.py": ""}, "ab"),
+        ({"tests/web/test_page.py": "@pytest.mark.slow"}, "abc"),
+        ({"docs/page.md": "", "raftsim/new/module.py": ""}, "abc"),
+    ],
+)
+def test_only_the_sessions_that_cover_a_fix_run_again(files, repeated):
+    check()
+    commit(files)
+    listing = subprocess.run([*FULL, "--covering", "HEAD~"], capture_output=True, text=True, check=True)
+    assert listing.stdout.split() == list(repeated)
+    assert verdicts(check()) == [PASSED] * 3
+    assert sessions_run() == "abc" + repeated
+
+
+def test_failed_session_runs_again_after_any_fix():
+    Path("build/c.sh").write_text("false")
+    check()
+    Path("build/c.sh").write_text("")
+    commit({"docs/page.md": ""})
+    assert verdicts(check()) == [PASSED] * 3
+    assert sessions_run() == "abcac"
 
 
 @pytest.mark.parametrize("file", ["CHANGELOG.md", "untracked.py"])
