@@ -14,7 +14,7 @@ from raftsim.local_cluster.cluster import STOP_TIMEOUT_S, require_unowned
 from raftsim.local_cluster.cluster_lock import cluster_lock
 from raftsim.local_cluster.cluster_spec import INCOMPLETE, load_plan, mark_incomplete
 from raftsim.local_cluster.errors import ClusterError, NoCluster
-from raftsim.local_cluster.local_node import KILL_WAIT_S, LOG, launched_agents, read_process, uses_config
+from raftsim.local_cluster.local_node import KILL_WAIT_S, LOG, POWERED_OFF, launched_agents, read_process, uses_config
 
 
 def destroy_cluster(directory: Path) -> Path | None:
@@ -28,7 +28,7 @@ def destroy_cluster(directory: Path) -> Path | None:
             stack.enter_context(cluster_lock(directory))
         require_unowned(directory)
         if directory.is_symlink():  # Its target may hold unrelated files.
-            _stop(servers_of(directory))
+            _stop_servers(directory)
             with _deleting(directory):
                 target = directory.resolve()
                 directory.unlink()
@@ -42,7 +42,7 @@ def destroy_cluster(directory: Path) -> Path | None:
 
 def empty_cluster(directory: Path) -> Path | None:
     """Like `destroy_cluster`, but keep the directory itself, whose lock the caller holds."""
-    _stop(servers_of(directory))
+    _stop_servers(directory)
     data_dirs = []
     with _deleting(directory):
         data_dirs = _user_data_dirs(directory)
@@ -81,9 +81,11 @@ def servers_of(directory: Path) -> list[ProcessId]:
     return [server for server in servers if server.state() != DEAD]
 
 
-def _stop(servers: list[ProcessId]) -> None:
+def _stop_servers(directory: Path) -> None:
+    servers = servers_of(directory)
+    powered_off = {read_process(path) for path in directory.glob(f"*/{POWERED_OFF}")}  # These must never run again.
     for server in servers:
-        if server.signal(signal.SIGTERM):
+        if server.signal(system.SIGKILL if server in powered_off else signal.SIGTERM):
             server.signal(system.SIGCONT)  # It may be paused.
     deadline = time.monotonic() + STOP_TIMEOUT_S
     for server in servers:

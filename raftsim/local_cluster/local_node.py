@@ -40,7 +40,7 @@ _TAIL_BYTES = 4096
 _TAIL_LINES = 5
 CONFIG: Final = "agent.json"
 LOG: Final = "agent.log"
-_POWERED_OFF: Final = "powered-off"
+POWERED_OFF: Final = "powered-off"
 BLOCKED: Final = "blocked.json"
 STATUS_TIMEOUT_S: Final = 1.0
 _FAULTS: Final = "/v1/raftsim/fault"  # available on servers that run with `-faults`
@@ -192,10 +192,10 @@ class ClusterNode:
         """Return RUNNING, PAUSED, or DEAD. A server without power is DEAD."""
         process = self.process()
         state = process.state() if process else DEAD
-        return DEAD if state == PAUSED and process == read_process(self.directory / _POWERED_OFF) else state
+        return DEAD if state == PAUSED and process == read_process(self.directory / POWERED_OFF) else state
 
     def is_powered_off(self) -> bool:
-        process = read_process(self.directory / _POWERED_OFF)
+        process = read_process(self.directory / POWERED_OFF)
         return process is not None and process == self.process() and process.state() == PAUSED
 
     def power_off(self) -> None:
@@ -205,7 +205,7 @@ class ClusterNode:
         started again or the cluster is stopped.
         """
         process = self.process()
-        write_atomically(self.directory / _POWERED_OFF, f"{process}\n")  # first, so that it's never seen as paused
+        write_atomically(self.directory / POWERED_OFF, f"{process}\n")  # first, so that it's never seen as paused
         if process is None or not process.signal(system.SIGSTOP):
             raise ClusterError(f"{self.plan.name} is not running")
         if not poll_until(lambda: process.state() != RUNNING, KILL_WAIT_S, 0.005):

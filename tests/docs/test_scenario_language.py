@@ -82,7 +82,7 @@ def test_settings() -> None:
 def test_selectors() -> None:
     documented = set(table(PAGE, "Selectors").column("Selects"))
     assert set(selectors.WORDS) <= documented
-    others = {"follower:2", "{others: X}", "{zone: eu}", "[X, Y]", "n1", "old", "old.0"}
+    others = {"follower:2", "{others: X}", "{zone: eu}", "{zone_of: X}", "[X, Y]", "n1", "old", "old.0"}
     assert documented - set(selectors.WORDS) == others
 
 

@@ -6,6 +6,7 @@ from functools import partial
 import pytest
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
+from raftsim.base.log_markers import STARTING
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.faults.kinds.processes import PowerOff
@@ -13,6 +14,9 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_faults import LocalFaults
+from raftsim.ops.plan.further_failures import further_failures, lost_zones
+from raftsim.ops.why.next_step import Kind
+from raftsim.ops.why.simulated import SimulatedMonitor
 from raftsim.scenario import Cluster
 from raftsim.server.requests import UNKNOWN
 from raftsim.sim.connections import Connections
@@ -90,6 +94,24 @@ def test_simulated_sockets_are_neither_reset_nor_refused():
     assert sorted(events) == ["answered", "lose"]
 
 
+def test_verdict_asks_for_a_start():
+    world = World(3, seed=1)
+    leader = elected(world)
+    world.power_off(leader)
+    monitor = SimulatedMonitor(interval_s=0)
+    for _ in range(5):
+        world.run(1)
+        monitor.observe(world)
+    assert monitor.latest().next.kind is Kind.START
+    assert monitor.latest().next.servers == (leader,)
+
+
+def test_further_failures_of_a_plan_are_silent():
+    server, *_ = further_failures(["n1", "n2"], "n1", with_disks=False)
+    (zone,) = lost_zones(["n1", "n2"], {"n1": "eu", "n2": "eu"})
+    assert server.steps + zone.steps == [{"power_off": "n1"}, {"power_off": ["n1", "n2"]}]
+
+
 @pytest.fixture
 def local(tmp_path):
     cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(nodes=1, http_port=0, rpc_port=0), tied=True)
@@ -124,10 +146,12 @@ def test_live_server_is_silent_and_its_process_never_runs_again(local):
         with connect() as later:
             assert is_silent(earlier)
             assert is_silent(later)
+            local.wipe("n1")
+            assert is_silent(later)
     log = node.log_path.read_text()
     local.restart("n1")
     assert (old.state(), node.state()) == (DEAD, RUNNING)
-    assert "SIGTERM" not in node.log_path.read_text().removeprefix(log)
+    assert STARTING in node.log_path.read_text().removeprefix(log).splitlines()[0]
 
     local.pause("n1")
     assert node.state() == PAUSED

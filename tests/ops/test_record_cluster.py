@@ -283,3 +283,8 @@ def test_record_a_recovery(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
 def test_start_that_is_logged_after_the_election_that_it_enabled() -> None:
     events = [(Crash.name, "n1"), (Crash.name, "n2"), (history.ROLE, "n3", "leader"), (action_log.START, "n2")]
     assert_replays([HistoryEvent(2.0 + i, *event) for i, event in enumerate(events)], DURABLE)
+
+
+def test_power_loss_is_recorded_without_a_stop_before_the_restart():
+    steps = recorded_steps(HistoryEvent(5.0, action_log.POWER_OFF, "n2"), HistoryEvent(6.0, action_log.RESTART, "n2"))
+    assert [step for step in steps if step.endswith("n2")] == ["power_off n2", "restart n2"]

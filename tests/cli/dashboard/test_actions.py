@@ -160,3 +160,9 @@ def test_write_checks_the_previous_write(
     actions = Actions(cluster)
     actions.prepare(Key.WRITE, HEALTHY).perform()
     assert ("demo=1 was lost" in actions.prepare(Key.WRITE, HEALTHY).perform().message) == is_lost
+
+
+def test_power_off(cluster):
+    action = Actions(cluster).prepare(Key.POWER_OFF, view_of("leader follower follower"))
+    assert (action.title, action.command[-1]) == ("Power off n1", "leader")
+    assert "cluster node power-off" in action.command
