@@ -103,7 +103,7 @@ def test_verdict_asks_for_a_start():
         world.run(1)
         monitor.observe(world)
     assert monitor.latest().next.kind is Kind.START
-    assert monitor.latest().next.servers == (leader,)
+    assert monitor.latest().next.servers == [leader]
 
 
 def test_further_failures_of_a_plan_are_silent():
