@@ -38,12 +38,6 @@ class Sweeper(Checkout):
         self.sweeps += 1
         return super().start([*command_args, "-keep=all", f"-dir=sweep-{self.sweeps}"])
 
-    def build(self) -> str:
-        """Return the build that this checkout's simulations use."""
-        command = [sys.executable, "-m", "raftsim", "version", "-json"]
-        version = subprocess.run(command, cwd=self.folder, env=self.environment, capture_output=True, check=True)
-        return str(json.loads(version.stdout)["Simulations"])
-
     def result(self, seed: int) -> dict[str, Any]:
         """Return a seed's result, without the time that it took."""
         result = json.loads((self.folder / "sweep-1" / f"seed-{seed}.json").read_text())
