@@ -60,9 +60,8 @@ def loaded(tmp_path: Path) -> Loaded:
 
 
 def commands(*lines: str) -> str:
-    return "\n".join(
-        ["from raftsim.cli.main import main", *(f"assert main({shlex.split(line)}) == 0" for line in lines)]
-    )
+    calls = (f"sys.argv[1:] = {shlex.split(line)}; assert main() == 0" for line in lines)
+    return "\n".join(["import sys; from raftsim.__main__ import main", *calls])
 
 
 @pytest.mark.live

@@ -17,6 +17,7 @@ from types import ModuleType
 from typing import Any, Final
 
 from raftsim.agent import ConfigError
+from raftsim.base.lazy_imports import finish_imports
 from raftsim.machine.base import Machine, sample_requests
 from raftsim.machine.plain_class import MachineFactory, PlainClass, adapted, adapter_in
 from raftsim.machine.sessions import Sessions
@@ -155,6 +156,7 @@ def with_sessions(factory: MachineFactory, machine: Machine | PlainClass) -> Mac
 
 
 def _import_module(name: str) -> ModuleType:
+    finish_imports()  # The module may patch raftsim, or change the import path.
     try:
         if name.endswith(SUFFIX):
             return _import_file(Path(name).absolute())

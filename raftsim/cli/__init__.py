@@ -1,6 +1,6 @@
 """The command-line interface: parses arguments, calls the other packages, and prints the results.
 
-`main.py` is the entry point, `command_tree.py` lists the commands, and `commands/` has one module per command.
+`main.py` runs a command line, `command_tree.py` lists the commands, and `commands/` has one module per command.
 `process_setup.py` selects the compiled build before a command is imported, so the command tree must not import any
 compiled module.
 

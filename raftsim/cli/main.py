@@ -1,4 +1,4 @@
-"""The `raftsim` entry point, which runs one subcommand and returns its exit code.
+"""The command line, which runs one subcommand and returns its exit code.
 
 The standard exit codes are listed below. Individual commands may define others.
 

@@ -2,20 +2,21 @@
 
 from collections.abc import AsyncGenerator, Callable, Collection, Mapping
 from dataclasses import dataclass
-from ssl import SSLContext
 from typing import TYPE_CHECKING, Any, Protocol
 
 from raftsim.machine.acl_permissions import GrantsCache
 from raftsim.network.file_budget import Share
 from raftsim.network.remote_log import LogTap
-from raftsim.network.resolver import Resolver
 from raftsim.server.change_events import Events
 from raftsim.server.node_view import NodeView
 from raftsim.server.requests import Outcome, Request
 from raftsim.trace.server_event_buffer import ServerEventBuffer
 
-if TYPE_CHECKING:  # simulated servers don't use this module, and they start faster without importing it
+if TYPE_CHECKING:  # simulated servers don't use these modules, and they start faster without importing them
+    from ssl import SSLContext
+
     from raftsim.network.faults import Faults
+    from raftsim.network.resolver import Resolver
 
 
 class AclInfo(Protocol):

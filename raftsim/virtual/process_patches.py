@@ -12,6 +12,7 @@ from contextlib import ExitStack, contextmanager
 from types import BuiltinMethodType, FunctionType, ModuleType
 from typing import Any, Final
 
+from raftsim.base.lazy_imports import finish_imports
 from raftsim.virtual.captured_references import Captured, find_captured, subclasses, substitute
 from raftsim.virtual.cpython_internals import (
     check_interpreter,
@@ -97,6 +98,7 @@ def patched() -> Iterator[None]:
 
     Blocks can be nested, so that consecutive runs share one search for stored references.
     """
+    finish_imports()  # A deferred import would capture stand-ins, and only the first run would do its work.
     with _one_thread_at_a_time, ExitStack() as undo:
         check_interpreter()  # This would fail if another thread's run froze the objects that it searches.
         if not _captured_functions.are_replaced:

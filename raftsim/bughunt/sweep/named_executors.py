@@ -7,6 +7,7 @@ from contextlib import contextmanager, suppress
 from typing import Any, Final
 
 from raftsim.base.extras import install_hint
+from raftsim.base.lazy_imports import finish_imports
 from raftsim.bughunt.sweep.dask_executor import DaskExecutor
 
 DASK: Final = "dask://"
@@ -20,6 +21,7 @@ class BadExecutor(Exception):
 @contextmanager
 def create_executor(name: str) -> Iterator[Executor]:
     """Create the executor, and shut it down when the context exits. Raises BadExecutor."""
+    finish_imports()  # An executor is foreign code, and may pickle a function with the globals that it uses.
     if name.startswith(DASK):
         with _dask(name.removeprefix(DASK)) as executor:
             yield executor

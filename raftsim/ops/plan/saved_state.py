@@ -9,6 +9,8 @@ from random import Random
 from threading import Lock
 from typing import Any, Final
 
+from raftsim.base.lazy_imports import finish_imports
+
 try:
     from cloudpickle import Pickler
 except ImportError:  # after `pip install --no-deps`. Then no state can be saved, and each copy replays its steps.
@@ -19,6 +21,7 @@ _LOCK_TYPE: Final = type(Lock())
 
 def dump_state(state: object) -> bytes | None:
     """Return `state` for `pickle.loads`, or None while it has an unfinished generator, as it does during a snapshot."""
+    finish_imports()  # A lambda is pickled with the globals that it uses.
     if Pickler is pickle.Pickler:
         return None
     file = BytesIO()

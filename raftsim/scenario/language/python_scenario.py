@@ -9,6 +9,7 @@ from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction
 from pathlib import Path
 from typing import Any
 
+from raftsim.base.lazy_imports import finish_imports
 from raftsim.scenario.language.problems import BadScenario, Problem
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.model.scenario_model import Scenario
@@ -16,6 +17,7 @@ from raftsim.scenario.model.scenario_model import Scenario
 
 def program(text: str, file: str) -> Scenario:
     """Execute a Python file and return the scenario it defines. Raises BadScenario if that fails."""
+    finish_imports()  # The file may patch raftsim, or change the import path.
     module: dict[str, Any] = {"__name__": Path(file).stem, "__file__": file}
     try:
         exec(compile(text, file, "exec"), module)

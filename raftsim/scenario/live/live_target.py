@@ -16,6 +16,7 @@ from typing import cast
 from raftsim.agent.config_values import MAX_SERVERS
 from raftsim.agent.import_state_machine import import_state_machine
 from raftsim.agent.process import DEAD, RUNNING, poll_until
+from raftsim.base.lazy_imports import finish_imports
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
@@ -53,6 +54,7 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
     Leaving the block kills all processes and removes all files, even after an exception. Raises TargetError if the
     cluster fails, either on startup or inside the block.
     """
+    finish_imports()  # An import would delay a step, and count toward its deadline.
     with (
         TemporaryDirectory(prefix="raftsim-run-", ignore_cleanup_errors=True) as directory,
         removed_after_kill(directory),
