@@ -17,7 +17,7 @@ from raftsim.local_cluster.local_node import LOG
 
 _POLL_S: Final = 0.1
 # A line starts with its time, except in a JSON log, where the time is one of the first fields.
-_TIME: Final = re.compile(r'(?: *|\{.*?"(?:ts|@timestamp)":")(\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-][\d:]+)?)')
+_TIME: Final = re.compile(r'(?: *|\{.*?"(?:ts|@timestamp)":")(\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-][\d:]+)?)')
 _BANNER_LINES: Final = 100  # the most lines that wait for the time of a later one
 
 

@@ -42,6 +42,22 @@ def is_address_elsewhere(name: str, address_variables: Sequence[str]) -> bool:
     return bool(_nodes(name))
 
 
+def server_named(name: str, address: str) -> NodePlan | None:
+    """Look up a server in the local cluster that's serving an API address right now."""
+    ports = localhost_ports(address)
+    for cluster in cluster_names():
+        try:
+            nodes = load_plan(cluster_dir(cluster)).nodes
+        except ClusterError:
+            continue
+        processes = (
+            read_process(cluster_dir(cluster) / node.name / "pid") for node in nodes if node.http_port in ports
+        )
+        if any(process and process.state() != DEAD for process in processes):
+            return next((node for node in nodes if node.name == name), None)
+    return None
+
+
 def points_at(node: NodePlan, address_variables: Sequence[str]) -> bool:
     """Return whether the shell's address is this server's."""
     return node.http_port in _ports(address_variables)

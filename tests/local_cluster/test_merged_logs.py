@@ -40,6 +40,12 @@ def test_lines_without_a_time_stay_with_their_neighbors(directory):
     assert last_words(merged_logs(directory)) == expected
 
 
+def test_time_may_have_a_space_as_in_etcd(directory):
+    append(directory, "n1", "2026-01-01 00:00:01.5 I | first\n2026-01-01 00:00:03.5 I | third\n")
+    append(directory, "n2", "2026-01-01 00:00:02.5 I | second\n")
+    assert last_words(merged_logs(directory)) == ["first", "second", "third"]
+
+
 def test_following_covers_partial_lines_rotation_and_new_servers(directory):
     append(directory, "n1", at(1, "first") + "hal")
     lines = merged_logs(directory, follow=True)

@@ -12,7 +12,7 @@ from raftsim.cli.commands.cluster_shared import (
 )
 from raftsim.cli.dashboard.shell_commands import curl_command, wrap_command
 from raftsim.cli.printing.cluster_notices import advise
-from raftsim.cli.printing.cluster_output import cluster_command, peer_options
+from raftsim.cli.printing.cluster_output import cluster_command
 from raftsim.cli.printing.results import command_line, suggestion
 from raftsim.cli.printing.terminal import terminal_width
 from raftsim.local_cluster.cluster import LocalCluster
@@ -45,7 +45,7 @@ def add(*, name: str | None, voter: bool) -> None:
     if local.directory.name not in clusters_at_address(["NOMAD_ADDR"]):
         advise("First, point your shell at this cluster", _point_shell(local))
     print(f"Started {node.name}  {addresses}")
-    print(suggestion("To add it to the cluster, run", f"raftsim operator raft add-peer {peer_options(node)}"))
+    print(suggestion("To add it to the cluster, run", f"raftsim operator raft add-peer {node.name}"))
 
 
 @command("remove", ("Remove a server for good", "raftsim cluster node remove n3"))

@@ -13,6 +13,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, option
 from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.arguments.peer_names import Peer, matching_members, named_peer, peer_argument
 from raftsim.cli.printing.output_format import OutputFormat, show_response
 from raftsim.cli.printing.tables import columnize
 from raftsim.http.go_values import quote
@@ -25,7 +26,7 @@ _CONFIGURATION = "/v1/operator/raft/configuration"
 _MEMBERS = "/v1/raftsim/members"
 _COMPACTION = "/v1/raftsim/compaction"
 _PEER_HINT = (
-    "specify the server's ID or RPC address, not its name or HTTP address. To list them, run:\n"
+    "pass a name without an option, or the server's ID or RPC address (not its HTTP address). To list them, run:\n"
     "    raftsim operator raft list-peers"
 )
 _PROMOTION_WAIT_S = 60
@@ -57,10 +58,18 @@ raft = GoGroup(
 
 
 def _peer_options[F: Callable[..., Any]](verb: str) -> Callable[[F], F]:
-    """Add the -peer-id and -peer-address options, with help text that starts with `verb`."""
+    """Add the name argument, and the -peer-id and -peer-address options, whose help text starts with `verb`."""
     by_id = option("peer-id", value="<id>", default="", help=f"{verb} the server with this ID.")
     by_address = option("peer-address", value="<ip:port>", default="", help=f"{verb} the server with this address.")
-    return lambda command: by_id(by_address(command))
+    return lambda command: by_id(by_address(peer_argument(command)))
+
+
+def _with_name(client: Client, name: str, id: str, address: str, error: str) -> Peer:
+    """Return the values of -peer-id and -peer-address. A name stands for its server's ID."""
+    if not name:
+        return Peer(id, address)
+    with reported(error):
+        return Peer(named_peer(client, name, Peer(id, address), error).id, "")
 
 
 def _peer_selector(id: str, address: str, error: str, peer: str) -> tuple[str, str]:
@@ -104,19 +113,21 @@ def list_peers(client: Client, *, stale: bool, form: OutputFormat | None) -> Non
 
 @raft.command(
     "remove-peer",
+    ("Remove a server by name", "raftsim operator raft remove-peer n3"),
     ("Remove a server by ID", "raftsim operator raft remove-peer -peer-id=127.0.0.1:4667"),
     ("Remove a server by address", "raftsim operator raft remove-peer -peer-address=127.0.0.1:4667"),
 )
 @_peer_options("Remove")
 @document_options("Output the removed server as JSON.")
 @with_client("Error removing peer", writes=True)
-def remove_peer(client: Client, *, peer_id: str, peer_address: str, form: OutputFormat | None) -> None:
+def remove_peer(client: Client, *, peer: str, peer_id: str, peer_address: str, form: OutputFormat | None) -> None:
     """Remove a server from the Raft configuration.
 
     A server that is permanently lost without leaving the cluster is still a member. Removing a voter shrinks the quorum
     only if the number of voters was even, so add a replacement to restore fault tolerance. A removal requires a leader,
     which means that a majority of the voters must be up.
     """
+    peer_id, peer_address = _with_name(client, peer, peer_id, peer_address, "Error removing peer")
     key, value = _peer_selector(peer_id, peer_address, "Error removing peer", "the peer to remove")
     try:
         if peer_id:
@@ -167,11 +178,13 @@ def _row(server: RaftServer) -> tuple[str, ...]:
 @raft.command(
     "add-peer",
     ("Add a server that's waiting to join", "raftsim operator raft add-peer -peer-address=127.0.0.1:4677"),
+    ("Add a local cluster's server by name", "raftsim operator raft add-peer n4"),
 )
 @option("peer-id", value="<id>", default="", help="The server's ID. With Raft protocol 2, this is its address.")
 @option("peer-address", value="<ip:port>", default="", help="The address that peers use to reach the server.")
+@peer_argument
 @with_client("Error adding peer", writes=True)
-def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
+def add_peer(client: Client, *, peer: str, peer_id: str, peer_address: str) -> None:
     """Add a server to the cluster as a non-voter.
 
     The leader replicates the log to the new server, but the server doesn't count toward the quorum until it's promoted.
@@ -179,8 +192,10 @@ def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     server is added under the address that it advertises, even if you give another address that leads to it.
 
     Raft protocol 3 requires both -peer-address and -peer-id. The new server reports its ID as "id" at
-    /v1/raftsim/status.
+    /v1/raftsim/status. In a local cluster, the server's name is enough.
     """
+    if peer:
+        peer_id, peer_address = named_peer(client, peer, Peer(peer_id, peer_address), "Error adding peer")
     if not peer_address and not peer_id:
         raise Failure("Error adding peer: an address is required for the peer to add")
     named = peer_address or peer_id
@@ -200,19 +215,20 @@ def _members_by_id(client: Client) -> dict[str, Member]:
     return {member["id"]: member for member in parse_members(client.read(_MEMBERS))}
 
 
-@raft.command("promote-peer", ("Promote a non-voter", "raftsim operator raft promote-peer -peer-id=127.0.0.1:4677"))
+@raft.command("promote-peer", ("Promote a non-voter", "raftsim operator raft promote-peer n4"))
 @_peer_options("Promote")
 @option(
     "wait",
     help=f"Keep trying for up to {_PROMOTION_WAIT_S} seconds while the server catches up. It may already be a voter.",
 )
 @with_client(writes=True)
-def promote_peer(client: Client, *, peer_id: str, peer_address: str, wait: bool) -> None:
+def promote_peer(client: Client, *, peer: str, peer_id: str, peer_address: str, wait: bool) -> None:
     """Promote a non-voter to a voter.
 
     Until the server has caught up, the leader rejects the promotion and reports how far behind it is. A lagging voter
     could prevent the cluster from committing anything.
     """
+    peer_id, peer_address = _with_name(client, peer, peer_id, peer_address, "Error promoting peer")
     if wait:
         key, value = _peer_selector(peer_id, peer_address, "Error promoting peer", "the peer")
         with reported("Error promoting peer"):
@@ -245,11 +261,12 @@ def _is_voter(client: Client, id: str, address: str) -> bool:
 @raft.command("demote-peer", ("Demote a voter", "raftsim operator raft demote-peer -peer-id=127.0.0.1:4677"))
 @_peer_options("Demote")
 @with_client(writes=True)
-def demote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
+def demote_peer(client: Client, *, peer: str, peer_id: str, peer_address: str) -> None:
     """Demote a voter to a non-voter.
 
     The server remains a member and still receives every log entry.
     """
+    peer_id, peer_address = _with_name(client, peer, peer_id, peer_address, "Error demoting peer")
     _change_peer(client, "non-voter", peer_id, peer_address, error_prefix="Error demoting peer", verb="Demoted")
 
 
@@ -288,9 +305,7 @@ def _member_change(op: str, id: str = "", address: str = "") -> dict[str, str]:
 
 
 def _id_of(servers: list[Member], name: str) -> str:
-    exact = [server for server in servers if name in (server["id"], server["address"], server["name"])]
-    short = [server for server in servers if (server["name"] or "").partition(".")[0] == name]
-    matches = exact or short
+    matches = matching_members(servers, name)
     if len(matches) != 1:
         raise Failure(f"Error replacing peers: {quote(name)} doesn't match exactly one member")
     return matches[0]["id"]
@@ -304,13 +319,16 @@ def _id_of(servers: list[Member], name: str) -> str:
 @_peer_options("Transfer leadership to")
 @document_options("Output the old and new leaders as JSON.")
 @with_client("Error transferring leadership to peer", writes=True)
-def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form: OutputFormat | None) -> None:
+def transfer_leadership(
+    client: Client, *, peer: str, peer_id: str, peer_address: str, form: OutputFormat | None
+) -> None:
     """Transfer leadership to another voter.
 
     The leader holds back new writes, sends the target any entries it's missing, and tells it to start an election. If
     this takes longer than an election timeout, the leader resumes normal operation and the command fails. The error
     tells you if the target might still take over.
     """
+    peer_id, peer_address = _with_name(client, peer, peer_id, peer_address, "Error transferring leadership to peer")
     key, value = _peer_selector(peer_id, peer_address, "Error transferring leadership to peer", "the destination peer")
     reply = client.write("PUT", "/v1/operator/raft/transfer-leadership", **{key: value})
     show_response(reply, form, f"Transferred leadership to peer with {key} {quote(value)}")

@@ -9,11 +9,8 @@ import click
 from raftsim.api_client.basic_auth import split_login
 from raftsim.cli.arguments.go_style_options import GoCommand, GoGroup, GoOption
 from raftsim.cli.guidance.vocabulary import SERVER, is_destructive, is_disruptive
-from raftsim.local_cluster.cluster_spec import load_plan
-from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.select_cluster import select_cluster
+from raftsim.local_cluster.cluster import SELECTORS
 from raftsim.local_cluster.state_dir import cluster_names
-from raftsim.products.registry import ADDRESS_VARIABLES
 
 _HELP_FLAGS: Final = ("h", "help")
 _SECRET_FLAGS: Final = ("encrypt", "password", "token", "user")  # including other tools' flags
@@ -40,7 +37,8 @@ def complete_command(root: GoGroup, path: Sequence[str], args: Sequence[str]) ->
     if positional and (option := _as_option(command, path, positional[0], options)):
         options.append(option)
         del positional[0]
-    if _takes_peer(command) and not _has_peer(options):
+    has_server_name = bool(positional and SERVER.fullmatch(positional[0]) and positional[0] not in SELECTORS)
+    if _takes_peer(command) and _has_peer(options) == has_server_name:  # It needs exactly one of the two.
         return help_line
     if tuple(path) == ("var", "put") and len(positional) == 2 and "=" not in positional[1]:
         positional[1] = f"value={positional[1]}"  # etcd and Consul take a bare value.
@@ -62,8 +60,7 @@ def complete_command(root: GoGroup, path: Sequence[str], args: Sequence[str]) ->
 def _as_option(command: GoCommand, path: Sequence[str], word: str, options: Sequence[str]) -> str:
     """Return the option that a positional argument stands for, as in `destroy staging`, or "" if there isn't one."""
     if _takes_peer(command) and not _has_peer(options):
-        address = _peer_address(word)
-        return f"-peer-address={address}" if address else ""
+        return f"-peer-address={word}" if ":" in word else ""
     has_name = any(option.startswith("-name=") for option in options)
     names_cluster = path[0] == "cluster" and not has_name and not SERVER.fullmatch(word) and word in cluster_names()
     return f"-name={word}" if names_cluster else ""
@@ -130,14 +127,3 @@ def _without_credentials(name: str, value: str) -> str:
 
 def _without_login(url: str) -> str:
     return split_login(url)[0]
-
-
-def _peer_address(server: str) -> str | None:
-    """Return the peer address for an address, or for the name of a server in the selected local cluster."""
-    if ":" in server:
-        return server
-    try:
-        plan = load_plan(select_cluster(None, ADDRESS_VARIABLES))
-    except ClusterError:
-        return None
-    return next((node.rpc_address for node in plan.nodes if node.name == server), None)

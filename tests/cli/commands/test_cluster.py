@@ -247,11 +247,11 @@ def test_add_promote_demote_and_replace_with_a_fourth_server(raft_protocol: int)
     assert "n4.global" not in members(address)
     assert "must be added as a non-voter first" in peers(address, "promote-peer", f"-peer-id={waiting['id']}").stderr
 
-    advice = started[1] if raft_protocol == 2 else diagnosis  # both must work
+    advice = started[1] if raft_protocol == 3 else diagnosis  # both must work
     add = advice.partition(" raftsim ")[2].splitlines()[0].split()
     assert raftsim(*add, env={"NOMAD_ADDR": f"http://{address}"}).returncode == 0
     wait_until(lambda: members(address).get("n4.global") is False)
-    wait_until(lambda: peers(address, "promote-peer", f"-peer-address={new}").returncode == 0)
+    wait_until(lambda: peers(address, "promote-peer", "n4").returncode == 0)
     assert members(address)["n4.global"]
     assert peers(address, "demote-peer", f"-peer-address={new}").returncode == 0
     assert not members(address)["n4.global"]

@@ -153,7 +153,7 @@ def test_removed_server_stays_down_once_a_majority_has_stored_its_removal(tmp_pa
     shutil.copytree(local.nodes["n2"].raft_dir, tmp_path / "before")
     ok("start")
     local.kill("n3")
-    removal = ("operator", "raft", "remove-peer", f"-peer-id={local.nodes['n3'].plan.id}")
+    removal = ("operator", "raft", "remove-peer", "n3")
     wait_until(lambda: raftsim(*removal, env=shell()).returncode == 0)
     assert removed_servers(local) == ["n3"]  # according to the running servers
 
@@ -168,7 +168,7 @@ def test_removed_server_stays_down_once_a_majority_has_stored_its_removal(tmp_pa
     assert "n3 stays down" in raftsim("cluster", "start").stderr
     assert column("process") == {"n1": "running", "n2": "running", "n3": "dead"}
 
-    addition = ("operator", "raft", "add-peer", f"-peer-address={local.nodes['n3'].plan.rpc_address}")
+    addition = ("operator", "raft", "add-peer", "n3")
     wait_until(lambda: raftsim(*addition, env=shell()).returncode == 0)
     assert "1 server started" in ok("start")
 
@@ -191,7 +191,7 @@ def test_status_shows_the_server_that_missed_its_removal():
     local = start(3)
     assert "Voters" not in ok("status")
     local.isolate("n3")
-    removal = ("operator", "raft", "remove-peer", f"-peer-id={local.nodes['n3'].plan.id}")
+    removal = ("operator", "raft", "remove-peer", "n3")
     wait_until(lambda: raftsim(*removal, env=shell()).returncode == 0)
     wait_until(lambda: column("membership")["n3"] == "removed")
     assert column("voters") == {"n1": ["n1", "n2"], "n2": ["n1", "n2"], "n3": ["n1", "n2", "n3"]}

@@ -403,3 +403,29 @@ def test_removal_by_name_points_to_the_list_of_ids(stub: Stub) -> None:
     code, output = run_on_terminal("operator", "raft", "remove-peer", "-peer-id=n1", NOMAD_ADDR=stub.address)
     assert code == 1
     assert "raftsim operator raft list-peers" in output
+
+
+NAMED = [
+    {"id": "a", "address": "10.0.0.1:4647", "name": "n1.global"},
+    {"id": "b", "address": "10.0.0.2:4647", "name": "twin.global"},
+    {"id": "c", "address": "10.0.0.3:4647", "name": "twin.global"},
+]
+
+
+@pytest.mark.parametrize("name", ["n1", "n1.global"])
+def test_peer_is_removed_by_name(stub: Stub, name: str) -> None:
+    stub.on("GET", "/v1/raftsim/members", {"servers": NAMED})
+    stub.on("DELETE", PEER, None)
+    assert run("operator", "raft", "remove-peer", name, NOMAD_ADDR=stub.address).out == 'Removed peer with id "a"\n'
+
+
+@pytest.mark.parametrize("verb", ["add-peer", "promote-peer", "demote-peer", "remove-peer", "transfer-leadership"])
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [(["n9"], 'no server named "n9"'), (["twin"], "several members"), (["n1", "-peer-id=b"], "either a name")],
+)
+def test_name_must_select_one_peer(stub: Stub, verb: str, arguments: list[str], message: str) -> None:
+    stub.on("GET", "/v1/raftsim/members", {"servers": NAMED})
+    code, _, err = run("operator", "raft", verb, *arguments, NOMAD_ADDR=stub.address)
+    assert (code, message in err) == (1, True)
+    assert {method for method, _ in stub.asked} <= {"GET"}

@@ -78,6 +78,10 @@ def test_dashboard_follows_a_cluster_that_grows_stops_and_is_destroyed(home: Pat
         terminal.wait_for(r"Stopped: no server is running(.*\n)+.*Press \[r\] to start the cluster")
         press(terminal, "r", r"✓ ok  Started n1 *$")  # n2 never joined
         terminal.wait_for("Healthy")
+        cluster("node remove", "n2")
+        cluster("node add", "-voter")
+        terminal.wait_for(r"Healthy.* 2/2 servers")
+        click(terminal, {"put": 1})
         cluster("destroy")
         assert_exits(terminal, "Cluster kept was destroyed")
         assert not list((home / "clusters").iterdir())
