@@ -43,7 +43,8 @@ def read_initial_faults(
                 faults.record_leadership(LeadershipLog(Path(log_path)))
         if (directory := document.pop("interceptions", None)) is not None:
             faults.interceptions = InterceptionFiles(Path(directory))
-        faults.change(document)
+        # `raftsim cluster` keeps two keys of its own in the file.
+        faults.change({key: value for key, value in document.items() if key not in ("boot", "unsent")})
     except FileNotFoundError:
         pass
     except (OSError, ValueError, TypeError, AttributeError) as error:

@@ -53,20 +53,27 @@ from raftsim.local_cluster.cluster_spec import (
 from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
 from raftsim.local_cluster.errors import ClusterError, NoCluster
+from raftsim.local_cluster.fault_file import (
+    NO_LINK_FAULTS,
+    faults_file_of,
+    prepare_fault_file,
+    store_faults,
+    unsent_faults,
+)
 from raftsim.local_cluster.gossip_key import require_key
 from raftsim.local_cluster.history import was_member
+from raftsim.local_cluster.interrupted_changes import (
+    CHANGING_STATE,
+    WIPING,
+    end_unsettled_process,
+    finish_changes,
+    marked,
+)
 from raftsim.local_cluster.live_view import live_view_path
-from raftsim.local_cluster.local_node import ClusterNode, faults_file_of, read_process
+from raftsim.local_cluster.local_node import ClusterNode, read_process
 from raftsim.local_cluster.log_corruption import corrupt_offsets
 from raftsim.local_cluster.membership import selectable, with_membership
-from raftsim.local_cluster.node_faults import (
-    NO_LINK_FAULTS,
-    cut_off,
-    cut_peers,
-    forget_process_faults,
-    send_faults,
-    store_faults,
-)
+from raftsim.local_cluster.node_faults import cut_off, cut_peers, end_faults, send_faults
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
 from raftsim.local_cluster.state_dir import state_dir_hint
 from raftsim.machine.acl_records import digest
@@ -197,6 +204,11 @@ class LocalCluster:
         """Start the stopped nodes that aren't in `skip`, and return their names. If one fails, they all stop again."""
         self._require_unowned()
         with self.locked():
+            for name, node in self.nodes.items():
+                if name not in skip:
+                    end_unsettled_process(node)
+                with suppress(ClusterError):  # A server that doesn't respond mustn't keep the others down.
+                    send_faults(node, {}, self.credentials)
             dead = [node for name, node in self.nodes.items() if node.state() == DEAD and name not in skip]
             is_new = not any(node.has_data() for node in self.nodes.values())
             try:
@@ -287,7 +299,7 @@ class LocalCluster:
         with self.locked():
             added = self.register(name, prepare, raft_protocol, is_joining=is_joining)
             if isolated := [self.nodes[name] for name in self.isolated()]:
-                self._disconnect(self.nodes[added.name], isolated)
+                cut_off(self.nodes[added.name], isolated, self.credentials)
             self._start([self.nodes[added.name]])
         self._log_action(action_log.START, added.name)
         return added
@@ -329,13 +341,16 @@ class LocalCluster:
         self._require_unowned()
         with self.locked():
             node = self.select(selector)
-            self.plan = load_plan(self.directory).with_new_rpc_port(node.plan.name, rpc_port)
-            self._stop([node])
+            plan = self.plan.with_new_rpc_port(node.plan.name, rpc_port)
+            old = node.plan
             try:
-                node.move_to(next(plan for plan in self.plan.nodes if plan.name == node.plan.name))
-                self.plan.save(self.directory)
+                node.move_to(next(moved for moved in plan.nodes if moved.name == old.name))
+                self._stop([node])
+                plan.save(self.directory)
             except OSError as error:
+                node.plan = old
                 raise ClusterError(f"{error.filename or self.directory}: {error.strerror}") from None
+            self.plan = plan
             self._start([node])
         self._log_action(action_log.READDRESS, node.plan.name)
         return node.plan
@@ -346,8 +361,9 @@ class LocalCluster:
             node = self.select(selector)
             if not node.is_powered_off():  # Its host stays silent.
                 node.kill()
-            node.wipe()
-            store_faults(node, {"disk": {}})  # The new disk is healthy.
+            with marked([node], WIPING):
+                node.wipe()
+                store_faults(node, {"disk": {}})  # The new disk is healthy.
         return self._log_node_action(action_log.WIPE, node)
 
     def restart(self, selector: str) -> str:
@@ -377,14 +393,16 @@ class LocalCluster:
         """Resume a paused node."""
         node = self._signal(selector, system.SIGCONT, PAUSED, RUNNING)
         self._log_node_action(action_log.RESUME, node)
-        send_faults(node, {}, self.credentials)  # the changes that it missed
+        if unsent_faults(node):
+            with self.locked():
+                send_faults(node, {}, self.credentials)
         return node.plan.name
 
     def isolate(self, selector: str) -> str:
         """Isolate a node from all other nodes, even later ones, until `heal` is called. Clients can still reach it."""
         with self.locked():
             node = self.select(selector)
-            self._disconnect(node, [other for other in self.nodes.values() if other is not node])
+            cut_off(node, [other for other in self.nodes.values() if other is not node], self.credentials)
             action_log.note_isolation(self.directory, node.plan.name)
         return node.plan.name
 
@@ -393,20 +411,12 @@ class LocalCluster:
         logged = action_log.isolated(self.directory)  # A reboot clears the faults without an entry in the log.
         return [name for name, node in self.nodes.items() if name in logged and cut_peers(node, self.credentials)]
 
-    def _disconnect(self, node: ClusterNode, peers: Sequence[ClusterNode]) -> None:
-        """Cut the links at both ends, because a paused node only learns of a change after it resumes."""
-        cut_off(node, peers, self.credentials)
-        for peer in peers:
-            cut_off(peer, [node], self.credentials)
-
     def heal(self) -> list[str]:
         """Clear all link faults, even on nodes that are paused or down, and return the running nodes' names."""
-        running = [name for name, node in self.nodes.items() if node.state() == RUNNING]
-        for node in self.nodes.values():
-            store_faults(node, NO_LINK_FAULTS)
-        for node in self.nodes.values():
-            send_faults(node, NO_LINK_FAULTS, self.credentials)
-        self._log_action(action_log.HEAL, next(iter([*running, *self.nodes])))
+        with self.locked():
+            running = [name for name, node in self.nodes.items() if node.state() == RUNNING]
+            self._log_action(action_log.HEAL, next(iter([*running, *self.nodes])))
+            end_faults(self.nodes.values(), NO_LINK_FAULTS, self.credentials)
         return running
 
     def select(self, selector: str) -> ClusterNode:
@@ -547,15 +557,20 @@ class LocalCluster:
         return node
 
     def _start(self, nodes: Sequence[ClusterNode]) -> None:
+        with marked(nodes, CHANGING_STATE):
+            self._launch(nodes)
+
+    def _launch(self, nodes: Sequence[ClusterNode]) -> None:
         launched: list[ClusterNode] = []
         try:
             for node in nodes:
                 if not (node.runs_product or node.has_config()):  # Its directory was deleted.
                     self._write_config(node)
+                finish_changes(node)
             self._prepare_empty_nodes(nodes)
             require_key(self.directory, nodes, self.nodes.values())
             for node in nodes:
-                forget_process_faults(node)
+                prepare_fault_file(node)
                 with DeferredSignals():  # A process can't be stopped until its PID is recorded.
                     node.launch()
                     launched.append(node)
@@ -605,13 +620,14 @@ class LocalCluster:
                 node.write_id()
 
     def _stop(self, nodes: Sequence[ClusterNode]) -> None:
-        for node in nodes:
-            if node.signal(signal.SIGTERM):
-                node.signal(system.SIGCONT)  # a paused process handles SIGTERM only after SIGCONT
-        deadline = time.monotonic() + STOP_TIMEOUT_S
-        for node in nodes:
-            if not node.wait(max(0.0, deadline - time.monotonic())):
-                node.kill()
+        with marked(nodes, CHANGING_STATE):
+            for node in nodes:
+                if node.signal(signal.SIGTERM):
+                    node.signal(system.SIGCONT)  # a paused process handles SIGTERM only after SIGCONT
+            deadline = time.monotonic() + STOP_TIMEOUT_S
+            for node in nodes:
+                if not node.wait(max(0.0, deadline - time.monotonic())):
+                    node.kill()
 
     def _require_unowned(self) -> None:
         if not self.is_tied:

@@ -8,9 +8,10 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.fault_file import faults_file_of
 from raftsim.local_cluster.faults_in_effect import INDEFINITE_S
 from raftsim.local_cluster.link_fault_groups import CUT, LinkFaults
-from raftsim.local_cluster.local_node import ClusterNode, faults_file_of
+from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.node_faults import read_faults
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 from raftsim.server.faults.fault_json import difference, parse_model

@@ -42,14 +42,14 @@ def destroy_cluster(directory: Path) -> Path | None:
 
 def empty_cluster(directory: Path) -> Path | None:
     """Like `destroy_cluster`, but keep the directory itself, whose lock the caller holds."""
-    _stop_servers(directory)
     data_dirs = []
     with _deleting(directory):
         data_dirs = _user_data_dirs(directory)
+        mark_incomplete(directory)
+        _stop_servers(directory)
         # The user's other files in -data-dir stay too, unless it's the cluster's own directory.
         roots = {path.parent.resolve() for path in data_dirs} - {directory.resolve()}
         kept = [*roots, *(path.resolve() for path in data_dirs)]
-        mark_incomplete(directory)
         for entry in sorted(directory.iterdir(), key=lambda entry: entry.name == INCOMPLETE):  # The mark goes last.
             _remove(entry, kept)
     return data_dirs[0].parent if data_dirs else None

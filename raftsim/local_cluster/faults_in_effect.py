@@ -11,10 +11,11 @@ from typing import Any, Final
 
 from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.fault_file import Sections
 from raftsim.local_cluster.injected_fault import InjectedFault, Settings
 from raftsim.local_cluster.link_fault_groups import CUT, Link, group_link_faults
 from raftsim.local_cluster.log_corruption import corrupt_offsets
-from raftsim.local_cluster.node_faults import Sections, interceptions_in, read_faults
+from raftsim.local_cluster.node_faults import interceptions_in, read_faults
 
 INDEFINITE_S: Final = 1e8  # threshold above which a stall is treated as indefinite
 _USUAL_QUEUE_BYTES: Final = 1 << 20  # `NetworkModel`'s default. Importing that class would load the server.

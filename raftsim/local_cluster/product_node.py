@@ -23,7 +23,7 @@ from raftsim.local_cluster.atomic_files import write_atomically
 from raftsim.local_cluster.cluster_spec import BACKEND_HOST, ClusterSpec, NodePlan, with_dotted_keys
 from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers
+from raftsim.local_cluster.local_node import STATUS_TIMEOUT_S, ClusterNode
 from raftsim.local_cluster.relay import Relay
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import LOOPBACK
@@ -368,12 +368,8 @@ class ProductNode(ClusterNode, ABC):
         links = [[*effect, count] for effect, count in effects.items()]
         return {"links": links, "holds": {}, "disk": {}, "applied_slowly": 0, "messages": 0}
 
-    def block(self, peer_ids: list[str], credentials: Credentials) -> int:
-        write_atomically(self.directory / BLOCKED, json.dumps(peer_ids))
-        return sum(count for *_, count in self.change_faults({"links": {}}, credentials)["links"])
-
     def blocked(self, credentials: Credentials) -> list[str]:  # noqa: ARG002
-        return blocked_peers(self)
+        return []
 
     # Helpers for adapters
 

@@ -20,7 +20,8 @@ from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD
 from raftsim.local_cluster.cluster_spec import BACKEND_HOST
-from raftsim.local_cluster.local_node import ClusterNode, blocked_peers, faults_file_of
+from raftsim.local_cluster.fault_file import faults_file_of
+from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.network.addresses import LOOPBACK
 from raftsim.server.faults.fault_json import parse_model
 from raftsim.server.faults.link_model import CLOG, CUT, SENT, THIN, Link, NetworkModel
@@ -80,7 +81,6 @@ class Relay(Thread):
                 links = faults_file_of(node).get("links", {})
                 id = node.plan.id
                 cuts.update(map(tuple, links.get("cuts", ())))
-                cuts.update(link for peer in blocked_peers(node) for link in ((id, peer), (peer, id)))
                 clogs.update(((src, dst), until) for src, dst, until in links.get("clogs", ()))
                 models.update(((id, peer), parse_model(model)) for peer, model in links.get("models", {}).items())
             self._cuts = cuts

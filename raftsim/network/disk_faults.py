@@ -79,8 +79,10 @@ class DiskFaults(FileFaults):
                 self._changed.wait_for(lambda: self.sync != delay, max(0.0, delay.draw(self._rng) - seconds))
 
     def delay_save(self) -> None:
-        if self.save is not None:
-            time.sleep(self.save.draw(self._rng))
+        """Delay the storing of a snapshot, unless that delay changes in the meantime."""
+        if (delay := self.save) is not None:
+            with self._changed:
+                self._changed.wait_for(lambda: self.save != delay, delay.draw(self._rng))
 
 
 class _File:

@@ -8,10 +8,9 @@ import pytest
 from raftsim.faults.partition_shapes import SHAPES
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.fault_file import faults_file_of, prepare_fault_file
 from raftsim.local_cluster.faults_in_effect import faults_in_effect, list_faults, merged_links
-from raftsim.local_cluster.local_node import faults_file_of
 from raftsim.local_cluster.log_corruption import corrupt_log, corrupt_offsets, restore_log
-from raftsim.local_cluster.node_faults import forget_process_faults
 from raftsim.local_cluster.state_dir import cluster_dir
 from tests.cli.terminal import run
 
@@ -44,7 +43,7 @@ def test_commands_add_up_and_heal_only_clears_links(cluster):
 def test_isolation_is_stored_with_the_other_link_faults(cluster):
     expected = ["n1 is isolated", "link n3 -> n4: delay 2s"]
     assert listed_after(cluster, "link n3 n4 -delay=2s", "node isolate n1") == expected
-    forget_process_faults(cluster.nodes["n1"])
+    prepare_fault_file(cluster.nodes["n1"])
     assert listed_after(cluster) == expected
     assert listed_after(cluster, "heal") == cluster.isolated() == []
 
@@ -76,7 +75,7 @@ def test_piped_status_keeps_one_line_per_server(cluster):
     before = run("cluster", "status").out.splitlines()
     listed_after(cluster, "node clock n2 -rate=0.5")
     after = run("cluster", "status").out.splitlines()
-    assert [line.split()[:10] for line in after] == [line.split() for line in before]
+    assert [line.split()[: len(before[0].split())] for line in after] == [line.split() for line in before]
     assert after[2].endswith("clock n2: rate 0.5")
 
 
@@ -84,12 +83,17 @@ def test_wipe_replaces_a_faulty_disk(cluster):
     assert listed_after(cluster, "node disk n1,n2 -read-only", "node wipe n1") == ["disk n2: read_only"]
 
 
-def test_reboot_ends_faults_because_their_times_restart(cluster):
-    listed_after(cluster, "node disk n1 -stall=1m")
+@pytest.mark.parametrize("stamp", [{"boot": "0" * 36}, {}], ids=["with its boot", "from an earlier release"])
+@pytest.mark.parametrize(("later", "expected"), [([], []), (["link n1 n2 -delay=2s"], ["link n1 -> n2: delay 2s"])])
+def test_reboot_only_ends_the_earlier_faults(cluster, stamp, later, expected):
     node = cluster.nodes["n1"]
+    node.faults_path.parent.mkdir(parents=True)
+    node.faults_path.write_text(json.dumps({"disk": {"room": 9}, **stamp}))
     (node.directory / "pid").write_text(f"1 1 {'0' * 36}")
-    forget_process_faults(node)
-    assert listed_after(cluster) == []
+    assert listed_after(cluster, *later) == expected
+    prepare_fault_file(node)
+    assert "disk" not in json.loads(node.faults_path.read_text())
+    assert listed_after(cluster) == expected
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,8 @@ import pytest
 from raftsim.agent.free_ports import free_ports
 from raftsim.agent.process import ProcessId
 from raftsim.local_cluster.cluster_spec import BACKEND_HOST, NodePlan
-from raftsim.local_cluster.local_node import BLOCKED, ClusterNode
+from raftsim.local_cluster.fault_file import store_faults
+from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.relay import Relay
 from raftsim.network.addresses import LOOPBACK
 from tests.polling import wait_until
@@ -87,12 +88,12 @@ def test_one_way_cut_buffers_data_until_healed(link):
     assert far.recv(9) == b"there"
 
 
-def test_blocked_file_stalls_new_connections(link):
-    (link.sender.directory / BLOCKED).write_text('["n2"]')
+def test_cut_from_another_command_stalls_new_connections(link):
+    store_faults(link.sender, {"links": {"cuts": [["n1", "n2"]]}})
     wait_until(lambda: link.relay._cuts)
     link.dial().sendall(b"late")
     wait_until(lambda: link.relay.effects["n1", "n2", "cut"])
-    (link.sender.directory / BLOCKED).unlink()
+    store_faults(link.sender, {"links": {}})
     assert link.accept().recv(9) == b"late"
 
 

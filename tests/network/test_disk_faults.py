@@ -3,7 +3,7 @@
 import time
 from contextlib import closing
 from pathlib import Path
-from threading import Condition
+from threading import Condition, Event, Thread
 from unittest.mock import ANY, Mock
 
 import pytest
@@ -71,3 +71,16 @@ async def test_stall_lasts_until_its_deadline() -> None:
     faults.change({"disk": {"stalled_until": deadline}})
     faults.disk.begin("write", "a")
     assert time.monotonic() >= deadline
+
+
+@pytest.mark.parametrize("key", ["sync", "save"])
+async def test_clearing_a_delay_ends_the_operation_that_is_waiting(key) -> None:
+    faults, has_begun = Faults(), Event()
+    setattr(faults.disk, key, Mock(draw=lambda _: has_begun.set() or 3600))
+    operation = {"sync": lambda: faults.disk.sync_took(0), "save": faults.disk.delay_save}[key]
+    thread = Thread(target=operation, daemon=True)
+    thread.start()
+    assert has_begun.wait(60)
+    faults.change({"disk": {}})
+    thread.join(60)
+    assert not thread.is_alive()

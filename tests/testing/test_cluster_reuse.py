@@ -6,7 +6,7 @@ from contextlib import closing
 import pytest
 
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.local_node import faults_file_of
+from raftsim.local_cluster.fault_file import faults_file_of
 from raftsim.pytest_plugin.live_clusters import cluster_for_test
 from raftsim.scenario.live.live_target import LiveTarget
 from raftsim.testing.cluster_reuse import Pool

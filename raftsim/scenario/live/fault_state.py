@@ -3,18 +3,18 @@
 The faults are also stored in a file that each server reads on startup. A paused server receives them when it resumes.
 """
 
-import json
 from collections import Counter
 from collections.abc import Collection, Mapping
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from typing import Any, Final
 
 from raftsim.agent.process import DEAD, RUNNING
-from raftsim.local_cluster.atomic_files import write_atomically
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.fault_file import Sections, replace_fault_file, store_faults
 from raftsim.local_cluster.local_node import ClusterNode
-from raftsim.local_cluster.node_faults import EXIT_TIMEOUT_S, Sections, interceptions_in, send_faults, store_faults
+from raftsim.local_cluster.node_faults import EXIT_TIMEOUT_S, change_faults, interceptions_in
 from raftsim.network.leadership_log import write_stalls
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 from raftsim.server.faults.fault_json import parse_model, plain_model
@@ -85,14 +85,14 @@ class LiveFaultState:
 
     def push(self, names: Collection[str], *sections: str) -> None:
         """Send the given sections of the desired faults to the given servers."""
-        changes = {name: {section: self.desired[name].plain()[section] for section in sections} for name in names}
         if "disk" in sections:
             self._share_stalls()
-        for name in names:  # A product's relays read every server's file, even if that server is paused or down.
-            store_faults(self._cluster.nodes[name], changes[name])
-        for name in names:
-            if report := send_faults(self._cluster.nodes[name], changes[name], self._cluster.credentials):
-                self._reports[name] = report
+        # Other commands also change the files of an attached cluster.
+        with self._cluster.locked() if self.settings is None else nullcontext():
+            nodes = self._cluster.nodes
+            desired = {nodes[name]: self.desired[name].plain() for name in names if name in nodes}
+            changes = {node: {section: plain[section] for section in sections} for node, plain in desired.items()}
+            self._reports |= change_faults(changes, self._cluster.credentials)
 
     def _share_stalls(self) -> None:
         if not self.records_leadership:
@@ -172,8 +172,7 @@ class LiveFaultState:
 def write_fault_file(node: ClusterNode, document: Mapping[str, Any], *, records_leadership: bool) -> None:
     """Write the file that a server reads on startup."""
     log = {"leadership_log": str(node.leadership_path.absolute())} if records_leadership else {}
-    node.faults_path.parent.mkdir(parents=True, exist_ok=True)
-    write_atomically(node.faults_path, json.dumps({**document, **log}))
+    replace_fault_file(node, {**document, **log})
 
 
 def _counts(name: str, report: Mapping[str, Any]) -> Counts:

@@ -5,7 +5,7 @@ import pytest
 from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
-from raftsim.local_cluster.local_node import faults_file_of
+from raftsim.local_cluster.fault_file import faults_file_of
 from raftsim.scenario.live.fault_state import DesiredFaults, LiveFaultState
 
 pytestmark = pytest.mark.live
