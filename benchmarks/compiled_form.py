@@ -6,6 +6,7 @@ A process can only load one build of the simulator, so `compiled_worker.py` runs
 import json
 import subprocess
 import sys
+from collections.abc import Callable
 from types import TracebackType
 from typing import Self
 
@@ -35,11 +36,11 @@ class CompiledForm:
     ) -> None:
         self._process.communicate()
 
-    def measure(self, **run: object) -> Row:
-        """Return the result of `benchmarks.simulation.measure` for a run with these fields."""
+    def call(self, measure: Callable[..., Row], **run: object) -> Row:
+        """Return the result of a function in `benchmarks.simulation`, for a `Run` with these fields."""
         assert self._process.stdin is not None
         assert self._process.stdout is not None
-        self._process.stdin.write(json.dumps(run) + "\n")
+        self._process.stdin.write(json.dumps([measure.__name__, run]) + "\n")
         self._process.stdin.flush()
         row: Row = json.loads(self._process.stdout.readline())
         return row

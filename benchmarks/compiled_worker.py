@@ -1,4 +1,4 @@
-"""Run the compiled build for `compiled_form.py`. Each input line has a run's arguments, and gets its measurements."""
+"""Run the compiled build for `compiled_form.py`. Each input line names a function and a run, and gets its result."""
 
 import json
 import sys
@@ -9,11 +9,11 @@ from raftsim.compiled.import_hook import use_compiled
 
 def main() -> None:
     assert use_compiled(builds_directory())
-    from benchmarks.simulation import LOAD, Run, measure
+    from benchmarks import simulation
 
     for line in sys.stdin:
-        fields = json.loads(line)
-        sys.stdout.write(json.dumps(measure(Run(load=LOAD, **fields))) + "\n")
+        function, fields = json.loads(line)
+        sys.stdout.write(json.dumps(getattr(simulation, function)(simulation.Run(**fields))) + "\n")
         sys.stdout.flush()
 
 

@@ -14,6 +14,7 @@ import pytest
 from benchmarks import all as everything
 from benchmarks import (
     commands,
+    etcd_raft_loop,
     failover,
     failover_delay,
     install,
@@ -184,16 +185,26 @@ def test_simulation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pyt
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))  # hide the compiled build
     file = tmp_path / "found.json"
     seeds = ["-seeds=3", "-storm=2", "-workers=1,2"]
-    simulation.main(["-seconds=1", "-rounds=1", "-servers=3,5", *seeds, f"-json={file}"])
+    simulation.main(["-seconds=1", "-rounds=1", "-servers=3,5", "-no-go", *seeds, f"-json={file}"])
     rows = rows_of(file, "simulation")
     assert [row["servers"] for row in rows if "servers" in row] == [5, 5, 3, 5]
     assert all(row["events"] > 100 for row in rows if "servers" in row)
+    assert [150 < row["writes"] < 250 for row in rows if "writes" in row] == [True, True]
     assert {row["judge"] for row in rows if "judge" in row} > {"election safety", "all invariants"}
     sweeps = [row for row in rows if "workers" in row]
     assert [(row["workers"], len(row["cpu_s"])) for row in sweeps] == [(1, 3), (2, 3)]
     assert all(min(row["cpu_s"]) <= row["median_cpu_s"] <= max(row["cpu_s"]) for row in sweeps)
     shown = capsys.readouterr().out
     assert all(f"| {head}" in shown for head in ("standard load", "idle servers", "invariant", "swarm in pure Python"))
+
+
+@pytest.mark.timeout(900)  # may include compiling Go's standard library
+@pytest.mark.go
+@pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
+def test_etcd_raft_commits_the_same_load(tmp_path: Path) -> None:
+    row = simulation.measure_etcd_raft(etcd_raft_loop.build(tmp_path), simulation.Run(5, checkers=False, for_s=10.0))
+    assert row["writes"] == pytest.approx(2000, rel=0.15)
+    assert row["deliveries"] > 8 * row["writes"]
 
 
 def test_failing_seed_aborts_the_benchmark(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from benchmarks.compiled_form import CompiledForm
+from benchmarks.simulation import measure
 from raftsim.cli.compiled_form import builds_directory
 from raftsim.compiled import build as building
 from tests.cli.terminal import environment
@@ -103,7 +104,7 @@ def test_unreferenced_simulation_is_garbage_collected(home: Path) -> None:
 @pytest.mark.usefixtures("home")
 def test_benchmark_measures_compiled_build() -> None:
     with CompiledForm() as compiled:
-        row = compiled.measure(servers=3, checkers=True, for_s=1.0)
+        row = compiled.call(measure, servers=3, checkers=True, for_s=1.0)
     assert (row["servers"], row["judges"]) == (3, True)
     assert row["events"] > 100
 
