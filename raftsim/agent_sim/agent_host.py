@@ -32,8 +32,8 @@ from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.storage.wal import WalSettings
 from raftsim.sim.disk import DiskModel
-from raftsim.sim.keyed_random import TimerRandom
 from raftsim.sim.simulated_file_system import SimFileSystem
+from raftsim.sim.timer_random import TimerRandom
 from raftsim.trace.events import (
     APPLY,
     CRASH,

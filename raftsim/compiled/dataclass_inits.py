@@ -18,8 +18,8 @@ class _Init(NamedTuple):
 def with_written_inits(source: str) -> str:
     """Return `source` with an explicit `__init__` added to each simple dataclass.
 
-    Frozen dataclasses are skipped because their fields can't be assigned. So are dataclasses that have a base class,
-    define `__post_init__` or `__init__`, or use `field` for anything other than a default and `compare`.
+    Dataclasses are skipped if they have a base class, type parameters, keyword-only fields, or their own `__init__`.
+    The method for a frozen dataclass only works in compiled code, which assigns fields without calling `__setattr__`.
     """
     lines = source.split("\n")
     classes = [node for node in ast.parse(source).body if isinstance(node, ast.ClassDef) and _is_plain_dataclass(node)]
@@ -28,15 +28,16 @@ def with_written_inits(source: str) -> str:
         if init is None or not init.parameters:
             continue
         end = max(node.end_lineno or 0 for node in definition.body if isinstance(node, ast.AnnAssign))
+        body = [f"{line}  # type: ignore[misc, unused-ignore]" for line in init.body]  # in case it's frozen
+        if _has_method(definition, "__post_init__"):
+            body.append("self.__post_init__()")
         signature = f"    def __init__(self, {', '.join(init.parameters)}) -> None:"
-        lines[end:end] = ["", signature, *(f"        {line}" for line in init.body)]
+        lines[end:end] = ["", signature, *(f"        {line}" for line in body)]
     return "\n".join(lines)
 
 
 def _is_plain_dataclass(definition: ast.ClassDef) -> bool:
-    if definition.bases or any(
-        isinstance(node, ast.FunctionDef) and node.name in ("__init__", "__post_init__") for node in definition.body
-    ):
+    if definition.bases or definition.type_params or _has_method(definition, "__init__"):
         return False
     for decorator in definition.decorator_list:
         call = decorator if isinstance(decorator, ast.Call) else None
@@ -44,8 +45,12 @@ def _is_plain_dataclass(definition: ast.ClassDef) -> bool:
         if isinstance(name, ast.Name) and name.id == "dataclass":
             keywords = call.keywords if call else []
             options = {option.arg: getattr(option.value, "value", None) for option in keywords}
-            return not options.get("frozen") and options.get("init") is not False
+            return not options.get("kw_only") and options.get("init") is not False
     return False
+
+
+def _has_method(definition: ast.ClassDef, name: str) -> bool:
+    return any(isinstance(node, ast.FunctionDef) and node.name == name for node in definition.body)
 
 
 def _init_of(definition: ast.ClassDef) -> _Init | None:
@@ -58,8 +63,12 @@ def _init_of(definition: ast.ClassDef) -> _Init | None:
         value = node.value
         if annotation.startswith("ClassVar"):
             continue
+        if annotation.startswith(("InitVar", "KW_ONLY")):
+            return None
         if isinstance(value, ast.Call) and getattr(value.func, "id", "") == "field":
-            options = {option.arg: option.value for option in value.keywords if option.arg != "compare"}
+            options = {option.arg: option.value for option in value.keywords if option.arg not in ("compare", "repr")}
+            if options.keys() == {"init"} and ast.unparse(options["init"]) == "False":
+                continue
             if len(options) != 1 or not options.keys() <= {"default", "default_factory"}:
                 return None
             if "default_factory" in options:

@@ -63,7 +63,7 @@ _COMPILED: Final = (
     "storm/change_history.py",
     "storm/cluster_queries.py",
     "storm/confirmations.py",
-    "storm/promises/client_rules.py",
+    "storm/promises/*.py",
     "storm/raft_rules/*.py",
 )
 # Simulations spend almost no time in these modules, so compiling them would only make the build slower.
@@ -111,7 +111,7 @@ _NOT_COMPILED: Final = {
     "check/recorded_events.py": "its objects' attributes are loaded from a file",
     "sim/file_primitives.py": "the agent tier's disk can't inherit from a compiled class",
     "sim/disk_faults.py": "its base class isn't compiled",
-    "sim/keyed_random.py": "a compiled class can't inherit from `Random`",
+    "sim/timer_random.py": "a compiled class can't inherit from `Random`",
     "check/violation.py": "a compiled class can't inherit from a built-in exception",
     "storm/raft_rules/rule.py": "a compiled class can't inherit from a built-in exception",
 }

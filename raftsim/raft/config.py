@@ -84,8 +84,8 @@ class Config:
     size: int = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
-        members = sum(3 * len(server.id) + len(server.address) + 16 for server in self.servers)
-        removals = sum(len(removal.id) + len(removal.join_id) + 16 for removal in self.removed)
+        members = sum([3 * len(server.id) + len(server.address) + 16 for server in self.servers])
+        removals = sum([len(removal.id) + len(removal.join_id) + 16 for removal in self.removed])
         object.__setattr__(self, "size", members + removals)
 
     @property
@@ -102,7 +102,10 @@ class Config:
 
     def incarnation(self, id: str) -> int:
         """Return the incarnation that holds the vote of member `id`. Only meaningful for voters."""
-        return next((server.incarnation for server in self.servers if server.id == id), 0)
+        for server in self.servers:
+            if server.id == id:
+                return server.incarnation
+        return 0
 
     def removal(self, id: str) -> Removal | None:
         """Return the record of a server's latest removal, or None if there is none."""
@@ -251,15 +254,17 @@ def _apply(config: Config, changes: Iterable[Change]) -> Config:
             if not server.address:
                 raise ConfigError(f"new server {change.id!r} has no address")
             if change.op == VOTER and not had_vote:
-                servers[change.id] = replace(server, incarnation=change.incarnation)
+                servers[change.id] = Server(server.id, server.address, change.incarnation)
     if not voters:
         raise ConfigError("no voters would remain")
     remaining = voters | learners | set(config.outgoing)
-    return replace(
-        config,
+    return Config(
         voters=tuple(sorted(voters)),
+        outgoing=config.outgoing,
         learners=tuple(sorted(learners)),
         learners_next=tuple(sorted(learners_next)),
-        servers=tuple(server for server in servers.values() if server.id in remaining),
+        auto_leave=config.auto_leave,
+        servers=tuple([server for server in servers.values() if server.id in remaining]),
         returning=tuple(sorted(returning)),
+        removed=config.removed,
     )

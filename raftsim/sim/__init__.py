@@ -5,7 +5,7 @@
 - `host.py`: a host and its server, with help from `server_config.py`, `server_identities.py`, and `slow_apply.py`
 - `joining.py`: joining servers by address
 - `virtual_time.py`: the event queue
-- `keyed_random.py`: random draws that don't depend on earlier ones, for swarm runs and simulated agents
+- `keyed_random.py` and `timer_random.py`: random draws that don't depend on earlier ones, for swarms and agents
 - `server_clock.py`: each server's clock and timer
 - `network.py`: links, and manual control over held messages
 - `connections.py`: TCP connections between servers and client programs

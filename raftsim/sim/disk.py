@@ -286,8 +286,8 @@ class SimDisk(Disk):
     # Timing and failures
 
     def _schedule(self, min_s: float, max_s: float, complete: Completion) -> None:
-        rng = self.rng if self._draws is None else self._draws.at(self._timeline.now, self._key)
-        duration_s = min_s + (max_s - min_s) * rng.random()
+        draw = self.rng.random() if self._draws is None else self._draws.at(self._timeline.now, self._key).random()
+        duration_s = min_s + (max_s - min_s) * draw
         if self.slowness != 1.0:
             duration_s *= self.slowness
             self.effect_counts["slow"] += 1

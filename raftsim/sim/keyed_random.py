@@ -9,21 +9,23 @@ more sensitive to changes.
 """
 
 from hashlib import blake2b
-from random import Random
+from math import cos, log, sin, sqrt, tau
 from typing import Final, Self
 
-from raftsim.sim.virtual_time import Timeline
+from raftsim.server.faults.delays import Draws
 
 SLOT_S: Final = 0.25
 _SPARE_BITS: Final = 64 - 53  # a float has 53 bits of precision
 _UNIT: Final = 2.0**-53
 
 
-class KeyedRandom(Random):
-    """A generator whose values are a hash of a seed, a key, and a time slot. Call `at` before drawing."""
+class KeyedRandom(Draws):
+    """A generator whose values are a hash of a seed, a key, and a time slot. Call `at` before drawing.
+
+    It isn't a `Random`, because a compiled class can't inherit from that. Its methods have the same formulas.
+    """
 
     def __init__(self, seed: int, slot_s: float = SLOT_S) -> None:
-        super().__init__(seed)
         self._seed = str(seed)
         self._slot_s = slot_s
         self._slot = 0.0
@@ -32,6 +34,7 @@ class KeyedRandom(Random):
         self._key = ""
         self._values: list[float] = []
         self._position = 0
+        self._next_normal: float | None = None
 
     def reseed(self, seed: str) -> None:
         self._seed = seed
@@ -47,7 +50,7 @@ class KeyedRandom(Random):
         self._key = key
         self._values = self._cache.setdefault(key, [])
         self._position = 0
-        self.gauss_next = None
+        self._next_normal = None
         return self
 
     def next_at(self, now: float, key: str) -> float:
@@ -67,18 +70,14 @@ class KeyedRandom(Random):
             self._values.append((int.from_bytes(digest) >> _SPARE_BITS) * _UNIT)
         return self._values[position]
 
+    def uniform(self, a: float, b: float) -> float:
+        return a + (b - a) * self.random()
 
-class TimerRandom(Random):
-    """A server's generator, whose election timeouts are keyed by the server's name and the current time slot.
-
-    `getrandbits` stays sequential, starting from `seed`, because request numbers must differ after a quick restart.
-    """
-
-    def __init__(self, seed: str, draws: KeyedRandom, timeline: Timeline, server: str) -> None:
-        super().__init__(seed)
-        self._draws = draws
-        self._timeline = timeline
-        self._key = f"timer/{server}"
-
-    def random(self) -> float:
-        return self._draws.at(self._timeline.now, self._key).random()
+    def gauss(self, mu: float, sigma: float) -> float:
+        """Use the Box-Muller transform, which turns two draws into two normally distributed values."""
+        normal, self._next_normal = self._next_normal, None
+        if normal is None:
+            angle = self.random() * tau
+            radius = sqrt(-2.0 * log(1.0 - self.random()))
+            normal, self._next_normal = cos(angle) * radius, sin(angle) * radius
+        return mu + normal * sigma

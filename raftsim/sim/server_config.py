@@ -14,6 +14,7 @@ from raftsim.sim.virtual_time import Timeline
 from raftsim.trace.events import Event
 
 Observer = Callable[[Event], None]
+Topic = str | tuple[str, type]  # an event kind, or SEND or DELIVER together with one type of message
 RaftFactory = Callable[[str, Timeline], NewRaft]  # is given a server's name
 
 
@@ -26,7 +27,7 @@ class ServerConfig:
     machine: Callable[[str], Machine]  # creates a state machine, given a server name
     disk: DiskModel
     seed: int
-    listeners: dict[str, list[Observer]]  # keyed by event kind
+    listeners: dict[Topic, list[Observer]]
     timeline: Timeline
     network: Network
     cluster_id: str

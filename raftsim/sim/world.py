@@ -44,7 +44,7 @@ from raftsim.sim.interceptions import Interception
 from raftsim.sim.joining import Contacts
 from raftsim.sim.reference_machine import EQUAL_ANSWERS, Reference
 from raftsim.sim.sample_requests import Samples
-from raftsim.sim.server_config import Observer, RaftFactory, ServerConfig
+from raftsim.sim.server_config import Observer, RaftFactory, ServerConfig, Topic
 from raftsim.sim.server_identities import Identity, Members, first_incarnation
 from raftsim.sim.simulation import PendingOutcome, Simulation
 from raftsim.sim.versions import INVARIANTS_ACROSS_VERSIONS
@@ -62,6 +62,7 @@ class World(Simulation[Host]):
     - `checkers` enables the invariant checkers.
     - `strict` raises InvariantViolated on the first violation. Otherwise, violations accumulate in `violations`.
     - `observers` are called with every Event, in order.
+    - `subscriptions` maps more observers to the only topics that they need.
     - `machine` creates the state machine each time a server starts.
     - `previous_machine` is an earlier version of `machine` that the servers start with. It requires `compared`.
     - `down` lists the servers that shouldn't be started.
@@ -100,6 +101,7 @@ class World(Simulation[Host]):
         strict: bool = True,
         founded: bool = True,
         observers: Iterable[Observer] = (),
+        subscriptions: Mapping[Observer, Iterable[Topic]] | None = None,
         down: Collection[str] = (),
         held: Callable[[str, Config], Restored] | None = None,
         listener: Callable[[str], Listener] | None = None,
@@ -119,6 +121,8 @@ class World(Simulation[Host]):
         super().__init__(
             names, seed=seed, network=network, checkers=invariants, strict=strict, observers=observers, slot_s=slot_s
         )
+        for observer, topics in (subscriptions or {}).items():
+            self._listen(observer, topics)
         self.faults: FaultTable[World] = FaultTable(self)
         self.interceptions: list[Interception] = []
         self._machine = machine

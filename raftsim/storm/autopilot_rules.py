@@ -27,26 +27,24 @@ class AutopilotRules(Rules):
     def __init__(self, world: World) -> None:
         super().__init__(world, LEADER_RULES)
         self._health: dict[tuple[str, int, str], _Health] = {}  # by leader name, term, and follower ID
-        world.listeners[SEND].append(self._on_send)
-        world.listeners[DELIVER].append(self._on_deliver)
+        world.listeners[SEND, Append].append(self._on_send)
+        world.listeners[DELIVER, AppendReply].append(self._on_reply)
+        world.listeners[DELIVER, InstallReply].append(self._on_reply)
         world.listeners[REQUEST].append(self._on_request)
 
-    def _on_deliver(self, event: Event) -> None:
-        reply = event.subject
-        if isinstance(reply, (AppendReply, InstallReply)):
-            # A deposed leader also gets replies from the next term, but its clock says nothing about that term.
-            key = event.node, reply.term, reply.src
-            health = self._health.get(key)
-            if health is None:
-                health = self._health[key] = _Health()
-            health.replied, health.silent_since = self._clock(event.node), inf
-            health.healthy_since.setdefault(reply.incarnation, health.replied)
+    def _on_reply(self, event: Event) -> None:
+        reply: AppendReply | InstallReply = event.subject
+        # A deposed leader also gets replies from the next term, but its clock says nothing about that term.
+        key = event.node, reply.term, reply.src
+        health = self._health.get(key)
+        if health is None:
+            health = self._health[key] = _Health()
+        health.replied, health.silent_since = self._clock(event.node), inf
+        health.healthy_since.setdefault(reply.incarnation, health.replied)
 
     def _on_send(self, event: Event) -> None:
         """A silence only interrupts the stabilization for certain if the leader runs a check during it."""
-        message = event.subject
-        if not isinstance(message, Append):
-            return
+        message: Append = event.subject
         health = self._health.get((event.node, message.term, message.dst))
         now = self._clock(event.node)
         if health is None or not health.healthy_since or now < health.replied + CHECK_INTERVAL_S / 4:

@@ -50,7 +50,7 @@ class ChangeHistory:
         self._latest: dict[str, ConfigEntry] = {}  # each current leader's latest entry, keyed by name
         world.listeners[CONFIG].append(self._record)
         world.listeners[ROLE].append(self._on_role)
-        world.listeners[SEND].append(self._on_send)
+        world.listeners[SEND, TimeoutNow].append(self._on_transfer)
         world.listeners[START].append(self._on_start)
 
     def entry_at(self, log: ReferenceLog, index: int) -> ConfigEntry | None:
@@ -96,8 +96,8 @@ class ChangeHistory:
         if entry is not None and event.subject.term == entry.term:
             self._abandon(event.node, entry)
 
-    def _on_send(self, event: Event) -> None:
-        if type(event.subject) is TimeoutNow and event.node in self._latest:
+    def _on_transfer(self, event: Event) -> None:
+        if event.node in self._latest:
             self._abandon(event.node, self._latest[event.node])
 
     def _on_start(self, event: Event) -> None:

@@ -32,7 +32,8 @@ class Confirmations:
         self._last_changes: defaultdict[str, dict[str, tuple[int, int]]] = defaultdict(dict)
         world.listeners[REQUEST].append(self._on_request)
         world.listeners[OUTCOME].append(self._on_outcome)
-        world.listeners[DELIVER].append(self._on_deliver)
+        world.listeners[DELIVER, AppendReply].append(self._on_reply)
+        world.listeners[DELIVER, InstallReply].append(self._on_reply)
         world.listeners[START].append(self._on_start)
 
     def voters_for(self, leader: str, previous: Config, config: Config) -> frozenset[str]:
@@ -89,16 +90,15 @@ class Confirmations:
     def _on_outcome(self, event: Event) -> None:
         self._requests[event.node].pop(event.subject[0], None)
 
-    def _on_deliver(self, event: Event) -> None:
-        reply = event.subject
-        if type(reply) is AppendReply or type(reply) is InstallReply:
-            replies = self._replies[event.node]
-            sender, answered = (reply.src, reply.incarnation), (reply.term, reply.round)
-            latest = replies.get(sender)
-            if latest is None:
-                self._first_replies[event.node][sender] = self._position(event.node)
-            if latest is None or answered > latest:
-                replies[sender] = answered
+    def _on_reply(self, event: Event) -> None:
+        reply: AppendReply | InstallReply = event.subject
+        replies = self._replies[event.node]
+        sender, answered = (reply.src, reply.incarnation), (reply.term, reply.round)
+        latest = replies.get(sender)
+        if latest is None:
+            self._first_replies[event.node][sender] = self._position(event.node)
+        if latest is None or answered > latest:
+            replies[sender] = answered
 
     def _on_start(self, event: Event) -> None:
         self._requests[event.node].clear()

@@ -28,8 +28,8 @@ class StorageRules(Rules):
         self._sending: dict[tuple[int, str], _Sending] = {}  # by term and follower ID
         self._saved: dict[str, int] = {}  # each server's newest durable snapshot
         world.listeners[SNAPSHOT].append(self._on_snapshot)
-        world.listeners[SEND].append(self._on_send)
-        world.listeners[DELIVER].append(self._on_deliver)
+        world.listeners[SEND, Install].append(self._on_send)
+        world.listeners[DELIVER, InstallReply].append(self._on_deliver)
         world.listeners[START].append(self._on_start)
         world.listeners[RESTORE].append(self._on_restore)
 
@@ -68,14 +68,12 @@ class StorageRules(Rules):
             self._report(server, STORED_LOG.describe(problem))
 
     def _on_deliver(self, event: Event) -> None:
-        reply = event.subject
-        if type(reply) is InstallReply and (reply.done or reply.offset == 0):
+        reply: InstallReply = event.subject
+        if reply.done or reply.offset == 0:
             self._sending.pop((reply.term, reply.src), None)
 
     def _on_send(self, event: Event) -> None:
         leader, message = event.node, event.subject
-        if type(message) is not Install:
-            return
         previous = self._sending.pop((message.term, message.dst), None)
         progress = self._raft(leader).progress.get(message.dst)
         if progress is None or progress.transfer is None:

@@ -34,7 +34,7 @@ def test_log_of_another_thread_is_not_part_of_a_run():
 
 def test_keyed_draw_depends_only_on_seed_key_and_time_slot():
     draws = KeyedRandom(1)
-    value = draws.at(0, "a").gauss()
-    others = {draws.at(0, "b").gauss(), draws.at(SLOT_S, "a").gauss(), KeyedRandom(2).at(0, "a").gauss()}
+    value = draws.at(0, "a").gauss(0, 1)
+    others = {draws.at(0, "b").gauss(0, 1), draws.at(SLOT_S, "a").gauss(0, 1), KeyedRandom(2).at(0, "a").gauss(0, 1)}
     assert value not in others
-    assert draws.at(SLOT_S / 2, "a").gauss() == value
+    assert draws.at(SLOT_S / 2, "a").gauss(0, 1) == value

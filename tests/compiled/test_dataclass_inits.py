@@ -19,16 +19,20 @@ class Vote:
     votes: list[int] = field(default_factory=list, compare=False)
     names: set[str] = field(default_factory=lambda: {"a"})
     known: ClassVar[int] = 3  # no field
+    label: str = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.label = f"{self.src} in term {self.term}"
 
     def later(self) -> int:
         return self.term + 1
 '''
 UNSUPPORTED = {
-    "frozen": "@dataclass(frozen=True)\nclass A:\n    x: int\n",
+    "keyword-only fields": "@dataclass(kw_only=True)\nclass A:\n    x: int\n",
     "a base class": "@dataclass\nclass A(dict):\n    x: int = 1\n",
-    "a check after the fields are set": "@dataclass\nclass A:\n    x: int\n    def __post_init__(self): ...\n",
+    "an argument that isn't a field": "@dataclass\nclass A:\n    x: InitVar[int]\n",
     "its own method": "@dataclass(init=False)\nclass A:\n    x: int\n",
-    "options of a field": "@dataclass\nclass A:\n    x: int = field(default=1, repr=False)\n",
+    "options of a field": "@dataclass\nclass A:\n    x: int = field(default=1, kw_only=True)\n",
     "no dataclass": "class A:\n    x: int = 1\n",
 }
 

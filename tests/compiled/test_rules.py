@@ -19,7 +19,7 @@ from raftsim.raft.log import Entry, HardState
 from raftsim.raft.progress import Progress
 from raftsim.server.membership_planner import PlannedChange
 from raftsim.server.pending_requests import Job
-from raftsim.server.requests import Command
+from raftsim.server.requests import Command, Query
 from raftsim.sim.host import Host
 
 # Objects that are compared by identity. Compiled code copies a tuple whenever it's passed.
@@ -31,6 +31,7 @@ IDENTITY = {
     "config is self._last_config": Config,
     "job is self._first_in_line": Job,
     "request is self._relayed": Command,
+    "received.job.request is not query": Query,
     "current is not node": ExpectedServer,
     "dst is not src": Host,
     "each.aim is kept": Intercept,

@@ -1,12 +1,15 @@
 """Keyed draws keep their distributions, and one more request doesn't change the rest of a run."""
 
+from random import Random
+
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.raft.messages import Append
 from raftsim.server.faults.link_model import NetworkModel
-from raftsim.sim.keyed_random import SLOT_S, KeyedRandom, TimerRandom
+from raftsim.sim.keyed_random import SLOT_S, KeyedRandom
+from raftsim.sim.timer_random import TimerRandom
 from raftsim.sim.virtual_time import Timeline
 from raftsim.sim.world import World
 from raftsim.trace.events import DELIVER, SEND
@@ -69,3 +72,14 @@ def test_reseeding_changes_the_current_slot():
     before = world.draws.at(0, "key").random()
     world.reseed("other")
     assert world.draws.at(0, "key").random() != before
+
+
+def test_distributions_have_the_standard_formulas():
+    class Standard(Random):
+        def random(self):
+            return source.random()
+
+    source, draws, standard = KeyedRandom(1).at(0, "key"), KeyedRandom(1).at(0, "key"), Standard()
+    for _ in range(5):
+        assert draws.gauss(0.1, 0.3) == standard.gauss(0.1, 0.3)
+        assert draws.uniform(0.1, 0.3) == standard.uniform(0.1, 0.3)

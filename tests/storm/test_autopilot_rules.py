@@ -20,7 +20,7 @@ def test_reply_to_a_deposed_leader_does_not_start_the_stabilization():
     rules._health.clear()
     world.set_clock(deposed, jump_s=100)
     reply = AppendReply(raft.term, ids[follower], ids[deposed], ok=False, index=0, incarnation=incarnation)
-    rules._on_deliver(Event(world.now, deposed, DELIVER, reply))
+    rules._on_reply(Event(world.now, deposed, DELIVER, reply))
     world.run(11)
     promotion = ChangeMembership(((VOTER, ids[follower], ""),), STABLE)
     rules._on_request(Event(world.now, leader, REQUEST, (1, promotion)))

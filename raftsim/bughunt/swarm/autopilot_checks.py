@@ -32,8 +32,8 @@ class AutopilotChecks:
         self._seen = seen
         self._round_sent: dict[tuple[int, int], float] = {}  # by term and round
         self._last_contact: dict[tuple[int, str], float] = {}  # by term and follower ID
-        world.listeners[SEND].append(self._on_send)
-        world.listeners[DELIVER].append(self._on_deliver)
+        world.listeners[SEND, Append].append(self._on_send)
+        world.listeners[DELIVER, AppendReply].append(self._on_deliver)
         world.listeners[REQUEST].append(self._on_request)
         world.listeners[CONFIG].append(self._on_config)
         world.listeners[AUTOPILOT_CHANGE].append(self._on_change)
@@ -68,13 +68,12 @@ class AutopilotChecks:
         return ""
 
     def _on_send(self, event: Event) -> None:
-        message = event.subject
-        if isinstance(message, Append):
-            self._round_sent[message.term, message.round] = event.time
+        message: Append = event.subject
+        self._round_sent[message.term, message.round] = event.time
 
     def _on_deliver(self, event: Event) -> None:
-        reply = event.subject
-        if isinstance(reply, AppendReply) and reply.ok and not reply.urgent:
+        reply: AppendReply = event.subject
+        if reply.ok and not reply.urgent:
             # A delayed reply only proves contact as of its round's start, which followed the previous round.
             self._last_contact[reply.term, reply.src] = self._round_sent.get((reply.term, reply.round - 1), -inf)
 

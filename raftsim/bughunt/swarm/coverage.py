@@ -6,9 +6,10 @@ The event names are JSON keys in the output of `raftsim sweep`, and LABELS holds
 from collections import Counter
 from typing import Any, Final
 
-from raftsim.raft.messages import Append, AppendReply
+from raftsim.raft.messages import Append, AppendReply, Vote
 from raftsim.raft.roles import LEADER, PRE_CANDIDATE
 from raftsim.server.requests import UNKNOWN, Query, ReadIndex, Relay
+from raftsim.sim.server_config import Topic
 from raftsim.trace import events
 from raftsim.trace.events import Event
 
@@ -97,7 +98,7 @@ LABELS: Final = {
 
 
 class Coverage:
-    """Counts how often each of the FACTS occurs, in `seen`. Pass every event to `observe`.
+    """Counts how often each of the FACTS occurs, in `seen`. Pass `observe` every event, or those in `topics`.
 
     TORN, CORRUPT_LOG, KILLED_PERMANENTLY, SLOW_FAILOVER, and SLOW_CATCH_UP have no trace event, so the swarm counts
     them itself. It also counts the facts that aren't in SCENARIO_FACTS.
@@ -131,6 +132,8 @@ class Coverage:
             events.WIPE: lambda *_: self._count(WIPED),
             events.WRITE: self._write,
         }
+        kinds = [kind for kind in self._on if kind not in (events.SEND, events.DELIVER)]
+        self.topics: list[Topic] = [*kinds, (events.SEND, Vote), (events.DELIVER, Relay)]
 
     def observe(self, event: Event) -> None:
         subject = event.subject
@@ -162,7 +165,7 @@ class Coverage:
         self._count(INSTALLED, now > self._started[node])  # a restore at startup is the server's own snapshot
 
     def _send(self, _: str, __: float, message: Any) -> None:
-        self._count(FORCED, getattr(message, "force", False))
+        self._count(FORCED, type(message) is Vote and message.force)
 
     def _role(self, node: str, _: float, change: Any) -> None:
         self._count(PRE_VOTE, change.role == PRE_CANDIDATE)

@@ -38,7 +38,7 @@ class _Server:
 
 
 class MilestoneWatch:
-    """Pass it every event, from either tier. It adds the counted milestones to `seen`."""
+    """Pass it the events in `topics`, from either tier. It adds the counted milestones to `seen`."""
 
     def __init__(self, seen: Counter[str]) -> None:
         self._seen = seen
@@ -59,6 +59,7 @@ class MilestoneWatch:
             events.SNAPSHOT: self._snapshot,
             events.WRITE: self._write,
         }
+        self.topics = [*self._on, events.START, events.WIPE]
 
     def wait_for(self, milestone: str, release: Callable[[str], None]) -> None:
         """Call `release` with the next server that reaches the milestone. Each occurrence releases one caller.

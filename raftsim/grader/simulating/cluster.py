@@ -12,7 +12,7 @@ from raftsim.grader.loading.message_forms import Sent
 from raftsim.raft.config import Config
 from raftsim.raft.log import Entry
 from raftsim.sim.network import Network
-from raftsim.sim.server_config import Observer
+from raftsim.sim.server_config import Observer, Topic
 from raftsim.sim.virtual_time import Timeline
 
 # Maximum number of calls across all servers per tenth of an election timeout. About ten calls is typical.
@@ -54,7 +54,7 @@ class UserCluster:
     seed: str
     timeline: Timeline
     network: Network
-    listeners: Mapping[str, list[Observer]]
+    listeners: Mapping[Topic, list[Observer]]
     places: SourceLocator = field(default_factory=SourceLocator)
     persists: bool = True  # if False, no server will crash, so in-memory state is treated as saved
     commands: ClientCommands = field(default_factory=ClientCommands)

@@ -1,6 +1,6 @@
 """The keyed random draws of a run, with which deleting a fault leaves most later latencies and timeouts unchanged."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from random import Random
 from typing import Final, Self
 
@@ -23,6 +23,9 @@ class MessageDraws(KeyedRandom):
         super().at(now / self.unit_s, key)
         self._position = len(self._values)
         return self
+
+    def choice[Item](self, items: Sequence[Item]) -> Item:
+        return items[int(self.random() * 2**53) % len(items)]
 
 
 class ServerRandom(Random):

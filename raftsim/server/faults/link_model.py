@@ -3,14 +3,13 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from math import inf
-from random import Random
 from typing import Any, Final, Literal
 
 from raftsim.raft.messages import (
     Append,
     Install,
 )
-from raftsim.server.faults.delays import Delay, Uniform
+from raftsim.server.faults.delays import Delay, Draws, Uniform
 from raftsim.server.peer_messages import MemberInfo, Packet, PeerMessage, is_urgent
 from raftsim.server.requests import Relay, RelayReply
 from raftsim.trace.events import DUPLICATE
@@ -67,7 +66,7 @@ class NetworkModel:
 class LinkModel:
     """Randomly decides whether and when each message arrives on a set of links."""
 
-    def __init__(self, rng: Random) -> None:
+    def __init__(self, rng: Draws) -> None:
         self._rng = rng
         self._last_arrival: dict[Link, float] = {}
         self._free_at: dict[Link, float] = {}  # when each bandwidth-limited link will have drained its queue

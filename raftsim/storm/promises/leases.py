@@ -6,7 +6,7 @@ measured on the clock of the leader that makes it, so the check is exact with an
 
 from dataclasses import dataclass, field
 from math import inf
-from typing import Final
+from typing import ClassVar, Final
 
 from raftsim.server.requests import OK, Command, Outcome, RenewLock, RestoreStep
 from raftsim.sim.world import World
@@ -34,7 +34,7 @@ class _Lease:
 
 
 class Leases(Promises):
-    request_types = (Command, RenewLock, RestoreStep)
+    request_types: ClassVar[tuple[type, ...]] = (Command, RenewLock, RestoreStep)
 
     def __init__(self, world: World, report: Report) -> None:
         super().__init__(world, report)
@@ -56,7 +56,7 @@ class Leases(Promises):
         if not (b"acquire" in data or b"release" in data or b"expire" in data):  # Most commands needn't be decoded.
             return
         command = variable_command(received.node, data)
-        if command is None or not all(type(part) is str for part in command.key):
+        if command is None:
             return
         match command.kind, command.arguments:
             case "acquire", (_, _, str(id), int(ttl_ns), int(delay_ns)):

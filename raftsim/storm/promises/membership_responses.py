@@ -1,6 +1,7 @@
 """A response about the membership describes a configuration that was committed while the request was pending."""
 
 from collections.abc import Sequence
+from typing import ClassVar
 
 from raftsim.raft.config import Config
 from raftsim.raft.roles import LEADER, LEARNER, REMOVE, VOTER
@@ -12,7 +13,7 @@ from raftsim.storm.promises.received import Promises, Received, Report
 
 
 class MembershipResponses(Promises):
-    request_types = (ChangeMembership, RemovePeer, TransferLeadership)
+    request_types: ClassVar[tuple[type, ...]] = (ChangeMembership, RemovePeer, TransferLeadership)
 
     def __init__(self, world: World, report: Report) -> None:
         super().__init__(world, report)

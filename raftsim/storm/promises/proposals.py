@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from dataclasses import dataclass
+from typing import ClassVar
 
 from raftsim.server.requests import REFUSED, Command, Outcome, RestoreStep
 from raftsim.sim.world import World
@@ -24,7 +25,7 @@ class _Tally:
 class Proposals(Promises):
     """Entries count as soon as they're appended, because only luck keeps such an entry from being committed."""
 
-    request_types = (Command, RestoreStep)
+    request_types: ClassVar[tuple[type, ...]] = (Command, RestoreStep)
 
     def __init__(self, world: World, report: Report) -> None:
         super().__init__(world, report)

@@ -1,6 +1,6 @@
 """Which state a linearizable, stale, or blocking read may return."""
 
-from typing import Final
+from typing import ClassVar, Final
 
 from raftsim.server.requests import OK, Outcome, Query, ReadIndex, ReadMembership, ReadState, RenewLock
 from raftsim.sim.world import World
@@ -19,7 +19,7 @@ _NOUNS: Final[dict[type, str]] = {
 
 
 class Reads(Promises):
-    request_types = tuple(_NOUNS)
+    request_types: ClassVar[tuple[type, ...]] = tuple(_NOUNS)
 
     def __init__(self, world: World, report: Report) -> None:
         super().__init__(world, report)

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 import msgpack
 
@@ -37,7 +37,7 @@ class Received:
 class Promises:
     """`ClientRules` calls `on_request` and `on_outcome` for the requests whose type is in `request_types`."""
 
-    request_types: tuple[type, ...] = ()
+    request_types: ClassVar[tuple[type, ...]] = ()
 
     def __init__(self, world: World, report: Report) -> None:
         self._world = world
@@ -55,7 +55,7 @@ class VariableCommand:
     kind: str
     key: tuple[str, str]
     arguments: tuple[Any, ...]
-    session: tuple[int, int] | None = None
+    session: tuple[object, object] | None = None
 
 
 def variable_command(node: Node, data: bytes) -> VariableCommand | None:
@@ -69,6 +69,8 @@ def variable_command(node: Node, data: bytes) -> VariableCommand | None:
             return None
         kind, namespace, path, *arguments = msgpack.unpackb(data, use_list=False)
     except AttributeError, TypeError, ValueError, msgpack.UnpackException:  # A client can send any bytes.
+        return None
+    if not (type(kind) is type(namespace) is type(path) is str):
         return None
     return VariableCommand(kind, (namespace, path), tuple(arguments), session)
 

@@ -6,7 +6,7 @@ Such a request only ends with an error, which a client history allows, so no oth
 from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 from raftsim.machine.sessions import REGISTER_PREFIX
 from raftsim.raft.roles import LEADER
@@ -40,7 +40,7 @@ class _Watch:
 
 
 class Waiting(Promises):
-    request_types = (Command, Query)
+    request_types: ClassVar[tuple[type, ...]] = (Command, Query)
 
     def __init__(self, world: World, report: Report) -> None:
         super().__init__(world, report)
@@ -88,8 +88,9 @@ class Waiting(Promises):
         if stage == WAITING and raft.role != LEADER:
             is_connected = raft.leader in self._world.hosts[received.server].connected
             return "it's connected to a leader" if is_connected and job.refused_term != raft.term else ""
-        if stage == CONFIRMED and isinstance(received.request, Query) and not received.request.stale:
-            read_index = max(received.read_indexes, default=inf)
+        request = received.request
+        if stage == CONFIRMED and isinstance(request, Query) and not request.stale and received.read_indexes:
+            read_index = max(received.read_indexes)
             return f"it has applied the read index {read_index}" if node.applied_index >= read_index else ""
         return ""
 

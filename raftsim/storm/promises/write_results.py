@@ -1,7 +1,7 @@
 """A write's result and its effect follow from the variable's previous state, and a session applies it only once."""
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, ClassVar
 
 from raftsim.server.requests import OK, Command, Outcome
 from raftsim.sim.world import World
@@ -35,13 +35,13 @@ class _Applying:
 class WriteResults(Promises):
     """Only checks the leader's state. Comparing snapshots and applied entries covers the other servers."""
 
-    request_types = (Command,)
+    request_types: ClassVar[tuple[type, ...]] = (Command,)
 
     def __init__(self, world: World, report: Report) -> None:
         super().__init__(world, report)
         self._applied_index = 0  # on any server
         self._applying: _Applying | None = None
-        self._first_indexes: dict[tuple[int, int], int] = {}  # by session and sequence number
+        self._first_indexes: dict[tuple[object, object], int] = {}  # by session and sequence number
         self._acknowledged_index = 0  # as clients see it
         world.listeners[APPLY].append(self._on_apply)
 
