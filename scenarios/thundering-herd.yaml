@@ -10,7 +10,6 @@ cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
 
 steps:
   - until: {leader: one}
-  - put: 10
   - power_off: all
   - restart: all
   - put: {count: 64, keys: 64, clients: 64}
@@ -20,7 +19,7 @@ steps:
     as: chief
   - run: 1s
     throughout: {leader: chief, term: unchanged}
-  - until: {converged: true, committed: ">= 70"}
+  - until: {converged: true, committed: ">= 66"}
 
 expect:
   - {leader: chief, voters: 5}

@@ -88,6 +88,7 @@ SERVER_VERBS = [
     "promote",
     "demote",
     "crash",
+    "power_off",
     "pause",
     "resume",
 ]

@@ -17,6 +17,7 @@ pytestmark = [pytest.mark.integration, pytest.mark.live]
 # The command for each fault or link property, and what the status then shows.
 CASES = {
     "crash": ("node kill n2", "dead"),
+    "power_off": ("node power-off n2", "dead"),
     "stop": ("node stop n2", "dead"),
     "wipe": ("node wipe n2", "dead"),
     "pause": ("node pause n2", "paused"),
