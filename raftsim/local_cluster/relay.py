@@ -105,6 +105,10 @@ class Relay(Thread):
             if time.monotonic() > read_at + _RELOAD_S:
                 read_at = time.monotonic()
                 await asyncio.to_thread(self.read_faults)
+        # asyncio sets up a connection one iteration after accepting it, and fails if the server has closed by then.
+        for listener in self._listeners:
+            asyncio.get_running_loop().remove_reader(listener)
+        await asyncio.sleep(0)
         for server in servers:
             server.close()
 

@@ -1,5 +1,7 @@
 """The relay cuts and slows links by their sender. This process acts as the sender n1, and listens for the server n2."""
 
+import asyncio
+import gc
 import json
 import os
 import socket
@@ -151,3 +153,21 @@ def test_extended_clog_is_counted_without_new_data(link):
     wait_until(lambda: link.relay.effects["n1", "n2", "clog"] == 2)
     link.set()
     assert far.recv(9) == b"x"
+
+
+def test_connection_that_arrives_as_the_server_exits_is_closed(link, monkeypatch):
+    clients = []
+
+    async def exit_during_reload(_function, *_args):
+        """Make the event loop accept a connection just before the relay sees the exit."""
+        link.process.kill()
+        link.process.wait()
+        clients.append(link.dial())
+        monkeypatch.undo()
+        await asyncio.sleep(0)
+        await asyncio.sleep(0)
+
+    monkeypatch.setattr(asyncio, "to_thread", exit_during_reload)
+    link.relay.join(PATIENCE_S)
+    gc.collect()  # A transport that was left half built raises in its finalizer, which fails the test.
+    assert clients[0].recv(1) == b""
