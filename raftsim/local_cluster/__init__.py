@@ -1,13 +1,14 @@
 """Local clusters of real server processes.
 
 - `cluster.py`: creates, starts, and stops a cluster, and injects faults
+- `cluster_lock.py`, `atomic_files.py`, and `interrupted_changes.py`: make a change exclusive, and all or nothing
 - `destroy.py`: stops and deletes a cluster whose files may be corrupt
 - `cluster_spec.py` and `stored_cluster_id.py`: node names, IDs, ports, and directories
 - `local_node.py`: one node's files and process
 - `product_node.py` and `relay.py`: a node that runs another product's server, and the relay that injects link faults
 - `credentials.py`, `gossip_key.py`, and `certificates.py`: tokens, keys, and TLS
 - `cluster_status.py`, `server_views.py`, and `status_changes.py`: the current status, and changes to it
-- `node_faults.py` and `log_corruption.py`: read and change one server's faults
+- `node_faults.py`, `fault_file.py`, and `log_corruption.py`: read, store, and change one server's faults
 - `faults_in_effect.py` and `injected_fault.py`: the list of faults that every tool shows
 - `clear_faults.py` and `cluster_faults.py`: clear every fault, and report changes to faults as trace events
 - `catching_up.py`: waits until a restarted server counts toward the quorum

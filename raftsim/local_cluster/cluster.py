@@ -65,8 +65,8 @@ from raftsim.local_cluster.history import was_member
 from raftsim.local_cluster.interrupted_changes import (
     CHANGING_STATE,
     WIPING,
-    end_unsettled_process,
     finish_changes,
+    is_marked,
     marked,
 )
 from raftsim.local_cluster.live_view import live_view_path
@@ -204,9 +204,8 @@ class LocalCluster:
         """Start the stopped nodes that aren't in `skip`, and return their names. If one fails, they all stop again."""
         self._require_unowned()
         with self.locked():
-            for name, node in self.nodes.items():
-                if name not in skip:
-                    end_unsettled_process(node)
+            self.end_unsettled_processes()
+            for node in self.nodes.values():
                 with suppress(ClusterError):  # A server that doesn't respond mustn't keep the others down.
                     send_faults(node, {}, self.credentials)
             dead = [node for name, node in self.nodes.items() if node.state() == DEAD and name not in skip]
@@ -224,6 +223,13 @@ class LocalCluster:
         names = [node.plan.name for node in dead]
         self._log_action(action_log.START, *names)
         return names
+
+    def end_unsettled_processes(self) -> None:
+        """Kill the processes that an interrupted command left starting or stopping, which may be about to exit."""
+        with self.locked():
+            for node in self.nodes.values():
+                if is_marked(node, CHANGING_STATE) and node.state() != DEAD:
+                    node.kill()
 
     def start_stopped(self, skip: Collection[str] = ()) -> list[str]:
         """Like `start`, but ask the cluster's owner to restart the nodes, or take over from a killed owner."""
@@ -476,14 +482,24 @@ class LocalCluster:
         return client_environment(f"https://{http_address}", **self._certificates.environment())
 
     def await_leader(self, timeout_s: float) -> NodeStatus | None:
-        """Wait for a leader that's connected to all reachable nodes. On timeout, return any leader, or None."""
+        """Wait for a leader that's connected to all reachable nodes. On timeout, return any leader, or None.
+
+        The wait also ends if another command stops the cluster.
+        """
         deadline = time.monotonic() + timeout_s
         while True:
             statuses = self.status()
             leader = leader_of(statuses)
             if (leader and knows_all_members(leader, statuses)) or time.monotonic() > deadline:
                 return leader
+            if not self.is_tied and all(status.process == DEAD for status in statuses):
+                with self.locked():  # The other command may be restarting them.
+                    if self.is_stopped():
+                        return None
             time.sleep(_POLL_S)
+
+    def is_stopped(self) -> bool:
+        return all(node.state() == DEAD for node in self.nodes.values())
 
     def serve_requests(self) -> None:
         """Handle restart requests from other processes. The owner calls this periodically, and only it can."""

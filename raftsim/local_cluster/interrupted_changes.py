@@ -8,7 +8,6 @@ from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
-from raftsim.agent.process import DEAD
 from raftsim.local_cluster.local_node import ClusterNode
 
 CHANGING_STATE: Final = "starting-or-stopping"
@@ -29,15 +28,13 @@ def marked(nodes: Collection[ClusterNode], change: str) -> Iterator[None]:
     _unmark(nodes, change)
 
 
-def end_unsettled_process(node: ClusterNode) -> None:
-    """Kill a process that was left starting or stopping. It looks like a running server, but may be about to exit."""
-    if (node.directory / CHANGING_STATE).exists() and node.state() != DEAD:
-        node.kill()
+def is_marked(node: ClusterNode, change: str) -> bool:
+    return (node.directory / change).exists()
 
 
 def finish_changes(node: ClusterNode) -> None:
     """Make a stopped server's files consistent. Raises ClusterError or OSError."""
-    if (node.directory / WIPING).exists():
+    if is_marked(node, WIPING):
         with marked([node], WIPING):
             node.wipe()
     with suppress(ValueError, LookupError, TypeError):  # The agent reports what's wrong with an edited file.

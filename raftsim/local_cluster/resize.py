@@ -20,6 +20,7 @@ from raftsim.local_cluster.cluster_spec import NodePlan, Plan
 from raftsim.local_cluster.cluster_status import Membership, NodeStatus
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.history import archive_logs
+from raftsim.local_cluster.interrupted_changes import CHANGING_STATE, is_marked
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import ApiRequest
 from raftsim.local_cluster.removed_servers import removal_causes
@@ -100,7 +101,8 @@ class Resizer:
         cluster = self._cluster
         node = cluster.nodes[cluster.plan.joining]
         name = node.plan.name
-        if node.state() == DEAD:
+        if node.state() == DEAD or is_marked(node, CHANGING_STATE):
+            node.kill()
             cluster.start_together([name])
         deadline, reason = time.monotonic() + JOIN_WAIT_S, _UNCONFIRMED
         while (membership := self._membership(name)) is not Membership.VOTER:

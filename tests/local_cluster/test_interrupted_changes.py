@@ -6,6 +6,7 @@ import resource
 import signal
 import subprocess
 from dataclasses import replace
+from math import inf
 
 import pytest
 
@@ -81,6 +82,10 @@ def test_lock_adopts_the_changes_of_its_last_holder():
     replace(stale.plan, nodes=stale.plan.nodes[:1]).save(stale.directory)
     with stale.locked(), stale.locked():
         assert list(stale.nodes) == ["n1"]
+
+
+def test_wait_for_a_leader_ends_if_the_cluster_is_stopped():
+    assert create().await_leader(inf) is None
 
 
 def test_start_replaces_a_half_deleted_cluster():

@@ -85,6 +85,7 @@ def start(*, name: str | None, **settings: Any) -> None:
                 lock.close()  # The owner starts the servers.
             else:
                 local.keep()
+                local.end_unsettled_processes()  # first, because only a server that's down can stay down
             is_first = is_new and len(cluster_names()) == 1  # There's no local cluster to mistake it for.
             show_selection(local.directory, checks_address=not (name or is_first), is_starting=True)
             if local.owner() and DEFAULT_NAME not in cluster_names():
@@ -102,6 +103,11 @@ def start(*, name: str | None, **settings: Any) -> None:
     leader = local.await_leader(_LEADER_WAIT_S)
     if leader and _settle_membership(local, leader, started):
         leader = local.await_leader(_LEADER_WAIT_S)
+    if leader is None and local.is_stopped():
+        raise Failure(
+            "The servers stopped before they elected a leader",
+            f"to see why, run:\n    {cluster_command(local.directory, 'logs')}",
+        )
     if leader is None:
         explain_blocked_bootstrap(local)
         raise Failure(
