@@ -7,6 +7,7 @@ import asyncio
 import json
 import os
 import subprocess
+import threading
 import time
 from io import FileIO
 from math import inf
@@ -19,6 +20,11 @@ from raftsim.base.child_interpreter import launching_worker
 _IDLE_S: Final = 10.0
 _RETRY_S: Final = 5.0  # Anyone may open the page, so a child that exits isn't replaced sooner.
 _READ_BYTES: Final = 1 << 20
+_NO_CHILD: Final = {
+    "health": "unknown",
+    "headline": "Unknown: this server can't run the check. To check the cluster, run 'raftsim why'",
+    "next": None,
+}
 
 
 class VerdictProcess:
@@ -35,15 +41,16 @@ class VerdictProcess:
         """Return the newest verdict immediately, or None until there is one."""
         if self._child is None and time.monotonic() - self._started_at >= _RETRY_S:
             self._start(config)
-        if self._child is None:
-            return None
+        if self._child is None:  # It exited or didn't start, because an idle child is older than _RETRY_S.
+            return _NO_CHILD
         if self._timer is not None:
             self._timer.cancel()
         self._timer = asyncio.get_running_loop().call_later(_IDLE_S, self.stop)
         data = self._child[1].read(_READ_BYTES)
         if data == b"":
             self.stop()
-        elif data:
+            return _NO_CHILD
+        if data:
             *lines, self._unread = (self._unread + data).split(b"\n")
             self._verdict = json.loads(lines[-1]) if lines else self._verdict
         return self._verdict
@@ -53,8 +60,10 @@ class VerdictProcess:
             self._timer.cancel()
         if self._child is not None:
             process, responses = self._child
-            with process, responses:
-                process.kill()
+            process.kill()
+            responses.close()
+            # A killed process can take long to exit, such as while it's reading a stalled disk.
+            threading.Thread(target=process.communicate, name="verdict-exit", daemon=True).start()
         self._child, self._timer, self._unread, self._verdict = None, None, b"", None
 
     def _start(self, config: AgentConfig) -> None:

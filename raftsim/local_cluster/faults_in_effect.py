@@ -19,7 +19,7 @@ from raftsim.local_cluster.node_faults import interceptions_in, read_faults
 
 INDEFINITE_S: Final = 1e8  # threshold above which a stall is treated as indefinite
 _USUAL_QUEUE_BYTES: Final = 1 << 20  # `NetworkModel`'s default. Importing that class would load the server.
-_MALFORMED: Final = (AttributeError, KeyError, TypeError, ValueError)  # A user can edit faults.json.
+MALFORMED: Final = (AttributeError, KeyError, TypeError, ValueError)  # A user can edit faults.json.
 _DISTRIBUTIONS: Final = {"exponential": "exp"}  # the names that differ in a scenario
 
 
@@ -45,7 +45,7 @@ def list_faults(by_name: Mapping[str, Sections], names: Mapping[str, str], now_s
     links: defaultdict[Link, dict[str, str]] = defaultdict(dict)
     on_servers: list[InjectedFault] = []
     for name, sections in by_name.items():
-        with suppress(*_MALFORMED):
+        with suppress(*MALFORMED):
             for ends, key, value in _link_settings(name, sections, now_s):
                 src, dst = (names.get(end, end) for end in ends)
                 if src != dst:

@@ -380,7 +380,10 @@ class ClusterNode:
         failure = f"can't {action} the server on port {self.plan.http_port}"
         try:
             method, payload = ("GET", None) if body is None else ("PUT", json.dumps(body))
-            status, content, _ = self.send(method, path, payload, credentials, timeout_s)
+            # The action log has no holds, so the server has to log those.
+            is_logged = path.startswith(_FAULTS) and not (body and body.keys() <= {"holds", "release"})
+            headers = {IN_ACTION_LOG: "1"} if is_logged else {}
+            status, content, _ = self.send(method, path, payload, credentials, timeout_s, headers=headers)
             if status != 200:
                 raise ClusterError(f"{failure}: {content.decode(errors='replace')}")
             return json.loads(content)
@@ -388,15 +391,21 @@ class ClusterNode:
             raise ClusterError(f"{failure}: {error}") from None
 
     def send(
-        self, method: str, path: str, body: str | bytes | None, credentials: Credentials, timeout_s: float
+        self,
+        method: str,
+        path: str,
+        body: str | bytes | None,
+        credentials: Credentials,
+        timeout_s: float,
+        *,
+        headers: Mapping[str, str] | None = None,
     ) -> tuple[int, bytes, HTTPMessage]:
         """Send a request and return the response's status, full body, and headers.
 
         Raises OSError, HTTPException, or ValueError. ConnectionRefusedError means that nothing was sent.
         """
         with closing(credentials.connection(self.plan.http_port, timeout_s)) as connection:
-            logged = {IN_ACTION_LOG: "1"} if path.startswith(_FAULTS) else {}
-            connection.request(method, path, body, credentials.headers | self.headers() | logged)
+            connection.request(method, path, body, {**credentials.headers, **self.headers(), **(headers or {})})
             response = connection.getresponse()
             content = response.read(_MAX_BODY_BYTES)
             if response.length:  # the server exited partway through its response

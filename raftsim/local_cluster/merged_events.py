@@ -17,6 +17,7 @@ from raftsim.local_cluster import cluster_faults
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import ServerFaults, server_changes, server_faults
 from raftsim.local_cluster.credentials import Credentials
+from raftsim.local_cluster.faults_in_effect import MALFORMED
 from raftsim.local_cluster.link_fault_groups import LinkFaults
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import ProductNode
@@ -154,12 +155,15 @@ class MergedEvents:
         links: LinkFaults = {}
         servers: dict[str, ServerFaults] = {}
         while not self._stopped.wait(FAULT_POLL_S if self._buffer.followed else IDLE_POLL_S):
-            links_before, links = links, cluster_faults.link_faults(self._cluster)
+            links_before = links
+            with suppress(*MALFORMED):  # A server rejects such a faults.json, so those faults aren't in effect.
+                links = cluster_faults.link_faults(self._cluster)
             changes = list(cluster_faults.link_changes(links_before, links))
             for name, node in list(self._cluster.nodes.items()):
-                before = servers.get(name, ServerFaults())
-                servers[name] = server_faults(node)
-                changes += server_changes(name, before, servers[name], start_time, time.monotonic())
+                with suppress(*MALFORMED):
+                    before, now = servers.get(name, ServerFaults()), server_faults(node)
+                    changes += list(server_changes(name, before, now, start_time, time.monotonic()))
+                    servers[name] = now
             for fault in changes:
                 self._received.put(("", _observed_event("", FAULT, fault, time.time())))
                 self.news.set()

@@ -51,6 +51,7 @@ def merge(outputs: Sequence[Observed]) -> Observed:
         has_conflict=roster.has_conflict,
         may_be_split=any(output.may_be_split for output in outputs),
         is_diagnosed=is_diagnosed,
+        is_probed=all(output.is_probed for output in outputs),
         warnings=tuple(dict.fromkeys(warnings)),
         product_assumed=product_assumed,
         alarms=tuple(dict.fromkeys(alarm for output in outputs for alarm in output.alarms)),

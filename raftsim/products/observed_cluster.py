@@ -62,6 +62,7 @@ class Observed:
     has_conflict: bool = False  # the outputs disagree about the members or their votes
     may_be_split: bool = False  # servers that should be members may have formed another cluster
     is_diagnosed: bool = False  # it comes from the running cluster rather than from saved output
+    is_probed: bool = False  # every working member's disk and link to the leader were tested
     warnings: tuple[str, ...] = ()  # sentences about the cluster's problems, and about what couldn't be verified
     product_assumed: bool = False  # nothing in the output identifies the product
     alarms: tuple[str, ...] = ()  # active alarms that make the cluster reject writes, such as NOSPACE

@@ -6,8 +6,16 @@ from typing import Any, Protocol
 
 # Returns the JSON data of `ops/why/verdict.py`, or None until there's a verdict. It never blocks.
 LatestVerdict = Callable[[], Mapping[str, Any] | None]
-# Recovers live servers, given the keys of the confirmed questions. Its result has either `told` or a `question`.
-Recover = Callable[[list[str]], Future[dict[str, Any]]]
+
+
+class LocalRepairs(Protocol):
+    """The repairs of live servers that aren't scenario steps. Their futures may raise Refused."""
+
+    def recover(self, confirmed: list[str]) -> Future[dict[str, Any]]:
+        """Recover the quorum, given the keys of the confirmed questions. The result has `told` or a `question`."""
+
+    def run(self, actions: list[Mapping[str, str]]) -> Future[str]:
+        """Run the actions of a verdict's next step. The future resolves to a description of the result."""
 
 
 class StepRunner(Protocol):

@@ -9,7 +9,7 @@ from functools import partial
 from typing import IO, Any, Final
 
 from raftsim.base.errors import NoEffect, Refused
-from raftsim.web.cluster_control import Clock, LatestVerdict, Recover, StepRunner, TimeTravel
+from raftsim.web.cluster_control import Clock, LatestVerdict, LocalRepairs, StepRunner, TimeTravel
 from raftsim.web.next_step import NextSteps
 
 ActionResult = dict[str, Any] | IO[bytes]
@@ -25,7 +25,7 @@ def page_actions(
     past: TimeTravel | None,
     search: Action | None,
     verdict: LatestVerdict = lambda: None,
-    recover: Recover | None = None,
+    repairs: LocalRepairs | None = None,
 ) -> dict[str, Action]:
     """Return the available actions, keyed by request path."""
     actions: dict[str, Action] = {}
@@ -36,7 +36,7 @@ def page_actions(
     if runner is not None:
         actions[LIST_ACTIONS] = lambda _: _list_actions(runner, clock)
         actions["do"] = lambda request: _drive(_do(runner, request))
-        next_steps = NextSteps(runner, verdict, recover)
+        next_steps = NextSteps(runner, verdict, repairs)
         actions["next"] = lambda request: _drive(_next(runner, next_steps.run(request)))
         if clock is not None and past is not None:
             actions["back"] = lambda request: _drive(_go_back(past, runner, clock, request))

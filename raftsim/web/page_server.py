@@ -11,7 +11,7 @@ import logging
 import secrets
 import socket
 import zlib
-from collections.abc import Awaitable, Callable, Generator, Iterator
+from collections.abc import Awaitable, Callable, Generator, Iterator, Mapping
 from concurrent.futures import Future
 from contextlib import closing
 from functools import partial
@@ -29,7 +29,7 @@ from raftsim.trace.file import GZIP
 from raftsim.trace.recent_events import BATCH_EVENTS
 from raftsim.web.assets import HEADERS
 from raftsim.web.bundle import served_files
-from raftsim.web.cluster_control import Clock, LatestVerdict, Recover, StepRunner, TimeTravel
+from raftsim.web.cluster_control import Clock, LatestVerdict, LocalRepairs, StepRunner, TimeTravel
 from raftsim.web.page_actions import LIST_ACTIONS, Action, ActionResult, page_actions
 from raftsim.web.pending_calls import PendingCalls, in_thread
 from raftsim.web.trace_parts import TraceParts
@@ -64,7 +64,8 @@ class PageServer:
     `runner` runs steps for requests that carry the token. `tour` simulates the tour's runs. `search` reruns a scenario
     with changes or searches across many runs, which can be slow. `document` is an HTML page, such as a report, to serve
     instead of the UI. It must set its own Content Security Policy. `verdict` says how the followed cluster is doing,
-    and `recover` restores the quorum of live servers.
+    and `repairs` runs the repairs that only live servers have. `public` hides what a viewer without the token
+    must not see in a verdict.
     """
 
     def __init__(
@@ -80,7 +81,8 @@ class PageServer:
         search: Callable[[dict[str, Any]], ActionResult] | None = None,
         document: str | None = None,
         verdict: LatestVerdict = lambda: None,
-        recover: Recover | None = None,
+        repairs: LocalRepairs | None = None,
+        public: Callable[[Mapping[str, Any]], Mapping[str, Any]] = dict,
     ) -> None:
         self._socket = socket.create_server(("127.0.0.1", port))
         self._port = self._socket.getsockname()[1]
@@ -97,8 +99,9 @@ class PageServer:
         self._is_simulated = clock is not None
         self._document = document
         self._verdict = verdict
+        self._public = public
         background_search = partial(in_thread, search) if search else None
-        self._actions = page_actions(runner, clock, past, background_search, verdict, recover)
+        self._actions = page_actions(runner, clock, past, background_search, verdict, repairs)
 
     @property
     def url(self) -> str:
@@ -223,9 +226,12 @@ class PageServer:
             raise web.HTTPNotFound
         return web.Response(body=trace, content_type=TRACE_TYPE)
 
-    async def _send_verdict(self, _request: web.Request) -> web.Response:
+    async def _send_verdict(self, request: web.Request) -> web.Response:
         """Like the live trace, which also shows the servers and their faults, this doesn't require the token."""
-        return _json_response(200, verdict=self._verdict())
+        verdict = self._verdict()
+        return _json_response(
+            200, verdict=self._public(verdict) if verdict and self._access_error(request) else verdict
+        )
 
     async def _list_actions(self, action: Action, request: web.Request) -> web.Response:
         if reason := self._access_error(request):

@@ -101,6 +101,15 @@ def test_prepublished_key_is_activated_between_the_same_actions(action_s, state,
     assert replays([*steps, check], tmp_path)
 
 
+def test_restore_step_sends_its_min_index(tmp_path) -> None:
+    write_variable = {
+        "operator": {"put": "/v1/var/a", "send": {"Items": {"a": "b"}}},
+        "body": '"ModifyIndex":4000000000',
+    }
+    steps = [{"save": "s"}, {"restore": "s", "min_index": 4 * 10**15}, write_variable]
+    assert replays(steps, tmp_path)
+
+
 def test_events_survive_rotation_or_their_loss_is_detected(tmp_path, monkeypatch) -> None:
     server = tmp_path / "n1"
     server.mkdir()
@@ -166,7 +175,7 @@ def test_changes_replay_without_secrets(tmp_path, monkeypatch, capsys) -> None:
         send("PUT", "operator/keyring/rotate?full=true")
         send("DELETE", f"operator/keyring/key/{first_key['KeyID']}")
         send("PUT", "raftsim/compaction", {"snapshot_threshold_entries": 500})
-        send("PUT", "operator/snapshot", archive)
+        send("PUT", f"operator/snapshot?min_index={2**52}", archive)
         send("PUT", f"agent/join?address={follower.rpc_address}")
         cluster.isolate(follower.name)
         cluster.heal()
@@ -175,6 +184,8 @@ def test_changes_replay_without_secrets(tmp_path, monkeypatch, capsys) -> None:
         send("PUT", f"operator/keyring/rotate?publish_time={time.time_ns() + 3600 * 10**9}")
         now = time.monotonic()
         send("PUT", "raftsim/fault", {"clock": {"set_at": now, "shown": now + 0.5, "rate": 1}, "apply_s": 0.001})
+        hold = {"h": {"match": {"src": [follower.id]}}}
+        cluster.nodes[leader.name].change_faults({"holds": hold}, cluster.credentials)  # as the web UI does
         send("PUT", "raftsim/fault/link", {"block": [follower.id]})
         wait_until(lambda: has_logged("fault/link"))
         assert main(["record", "-o=all.yaml"]) == 0
@@ -192,8 +203,8 @@ def test_changes_replay_without_secrets(tmp_path, monkeypatch, capsys) -> None:
     requests = [step["operator"] for step in steps if "operator" in step]
     assert len(requests) == 19
     assert "publish_time=${now+3" in requests[-1]["put"]
-    assert {"clock", "slow", "partition"} <= {verb for step in steps for verb in step}
+    assert {"clock", "slow", "hold", "partition"} <= {verb for step in steps for verb in step}
     assert [spec["send"]["MaxTrailingLogs"] for spec in requests if "autopilot" in spec.get("put", "")] == [77]
-    assert {"restore": "snapshot-1"} in steps
+    assert {"restore": "snapshot-1", "min_index": 2**52} in steps
     for seed in (1, 2):
         assert main(["run", "all.yaml", f"-seed={seed}"]) == 0

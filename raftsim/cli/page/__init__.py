@@ -2,6 +2,7 @@
 
 - `demo_page.py`: serves the web UI for a running cluster
 - `recovery_action.py`: runs `cluster recover` for its highlighted button
+- `repair_actions.py`: runs that button's other repairs that aren't scenario steps
 - `simulated_verdict.py`: supplies the verdict on a simulated cluster
 - `tour_traces.py`: simulates the runs of the guided tour
 - `background_commands.py`: runs commands such as `shrink` for the web UI, in child processes

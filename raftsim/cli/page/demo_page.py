@@ -1,16 +1,21 @@
 """Serves the web UI for a running cluster, whether its servers are live or simulated."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from concurrent.futures import Future
 from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
 from raftsim.base.errors import Failure
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.cli.page.recovery_action import recover
+from raftsim.cli.page.repair_actions import repair
 from raftsim.cli.page.simulated_verdict import watch_verdict
 from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.recovery_journal import is_unfinished
+from raftsim.ops.why.local_paths import without_local_paths
 from raftsim.ops.why.monitor import Monitor
 from raftsim.scenario.interactive.http_ports import HttpPorts
 from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
@@ -31,8 +36,26 @@ def serve_live_page(
         runner=runner,
         search=BackgroundCommands() if runner else None,  # Searches operate on the steps that users ran.
         verdict=lambda: verdict.plain() if (verdict := monitor.latest()) else None,
-        recover=runner and (lambda confirmed: runner.replace_history(partial(recover, cluster, confirmed))),
+        repairs=runner and _LocalRepairs(cluster, runner),
+        public=partial(without_local_paths, directory=cluster.directory),
     )
+
+
+@dataclass(frozen=True, slots=True)
+class _LocalRepairs:
+    """Implements `web.cluster_control.LocalRepairs`. A repair has no step, so the recording starts over."""
+
+    cluster: LocalCluster
+    runner: LiveInteractiveSteps
+
+    def recover(self, confirmed: list[str]) -> Future[dict[str, Any]]:
+        def only_asked(result: dict[str, Any]) -> bool:
+            return "question" in result and not is_unfinished(self.cluster.directory)
+
+        return self.runner.replace_history(partial(recover, self.cluster, confirmed), unless=only_asked)
+
+    def run(self, actions: list[Mapping[str, str]]) -> Future[str]:
+        return self.runner.replace_history(partial(repair, self.cluster, actions))
 
 
 def serve_simulated_page(cluster: RewindableCluster, ports: HttpPorts | None = None) -> AbstractContextManager[str]:

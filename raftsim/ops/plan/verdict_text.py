@@ -18,8 +18,7 @@ def verdict(assessment: Assessment) -> str:
     """Return one line with the worst outcome."""
     outcome = assessment.outcome
     if outcome == SAFE:
-        # Only raftsim's servers can be probed (server/commit_probes.py).
-        unchecked = "" if assessment.plan.cluster.product.is_simulated else " (not checked: idle disks, packet loss)"
+        unchecked = "" if assessment.plan.cluster.probed else " (not checked: idle disks, packet loss)"
         return f"SAFE: the cluster tolerates one more failure at every step{unchecked}"
     if outcome == UNKNOWN:
         return f"CAN'T TELL: {assessment.unknowns[0].reason}"

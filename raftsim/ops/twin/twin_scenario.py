@@ -44,6 +44,8 @@ def _cluster_lines(model: ClusterModel) -> Iterator[str]:
         yield f"membership: {UNKNOWN}  # the servers may form more than one cluster, so run: raftsim why"
     elif model.uncertainty:
         yield f"membership: {UNKNOWN}  # to list the members, run: {product.members}"
+    if model.observed.is_probed:
+        yield "probed: true  # the disks and links were tested"
     if model.observed.alarms:
         yield f"alarms: {flow(list(model.observed.alarms))}"
     yield f"raft_protocol: {2 if ids_are_addresses else 3}"

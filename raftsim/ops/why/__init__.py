@@ -12,6 +12,7 @@
    `evidence.py` and `repair_steps.py`. `diagnosis.py` combines the results.
 5. Plan. For a raftsim cluster, `repair/` turns all findings into one ordered repair.
 6. Decide. `verdict.py` and `next_step.py` give the verdict that every command and screen displays.
+   `local_paths.py` hides a cluster's directory from viewers without a token.
 7. Render. `report.py` builds the JSON document, and `gaps.py` adds what couldn't be verified.
 
 `subjects.py` and `status_reasons.py` handle `raftsim why SUBJECT`.

@@ -55,6 +55,7 @@ class Action(StrEnum):
 
     CLEAR_FAULTS = "clear_faults"
     START = "start"
+    START_AND_WAIT = "start_and_wait"  # The next step is only safe once the server has caught up.
     RESUME = "resume"
     STOP = "stop"
     WIPE = "wipe"

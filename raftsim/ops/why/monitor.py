@@ -2,8 +2,9 @@
 
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Final, Self
 
@@ -18,7 +19,7 @@ from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.leadership import LEASE_S
 from raftsim.ops.why.local_disks import with_disks
 from raftsim.ops.why.local_processes import local_faults, processes_in
-from raftsim.ops.why.verdict import Verdict, verdict_of
+from raftsim.ops.why.verdict import Verdict, unchecked_verdict, verdict_of
 from raftsim.ops.why.watch import (
     FIRST_INTERVAL_S,
     INTERVAL_S,
@@ -38,6 +39,7 @@ from raftsim.products.survey import Surveyor
 
 _IDLE_S: Final = 10.0  # Nothing is queried once nobody has read the verdict for this long.
 _DISK_AGE_S: Final = 5.0  # Reading the logs of stopped servers is too slow for every round.
+_TOLERATED_FAILURES: Final = 2  # in a row, because another command may be changing the cluster's files
 
 
 class Monitor:
@@ -70,19 +72,31 @@ class Monitor:
     def _run(self) -> None:
         while self._wanted.wait() and not self._stopped.is_set():
             try:
-                for diagnosis in follow_local(self._cluster):
-                    self._verdict = verdict_of(diagnosis)
+                for verdict in verdicts(partial(follow_local, self._cluster)):
+                    self._verdict = verdict
                     if self._stopped.is_set():
                         return
                     if time.monotonic() - self._read_at > _IDLE_S:
                         self._wanted.clear()
                         break
-            except ApiError, ClusterError, Failure, OSError:  # The cluster may be being created or destroyed.
-                self._stopped.wait(INTERVAL_S)
             except Exception as error:  # noqa: BLE001 - `latest` raises it
                 self._error = error
                 return
             self._verdict = None
+
+
+def verdicts(diagnoses: Callable[[], Iterator[Diagnosis]]) -> Iterator[Verdict | None]:
+    """Yield verdicts forever, and start over after a failure. That yields None, or its reason if it keeps happening."""
+    failures = 0
+    while True:
+        try:
+            for diagnosis in diagnoses():
+                failures = 0
+                yield verdict_of(diagnosis)
+        except (ApiError, ClusterError, Failure, OSError) as error:
+            failures += 1
+            yield unchecked_verdict(str(error)) if failures > _TOLERATED_FAILURES else None
+            time.sleep(INTERVAL_S)
 
 
 def settled_verdict(cluster: LocalCluster) -> Verdict:

@@ -17,6 +17,7 @@ from raftsim.ops.why.findings import Action, Cause, Step
 from raftsim.ops.why.gaps import missing_evidence
 from raftsim.ops.why.repair import host_steps
 from raftsim.ops.why.repair.inventory import local_replica
+from raftsim.products.observation import LocalProcess
 
 
 class Kind(StrEnum):
@@ -48,6 +49,7 @@ class NextStep:
     label: str
     text: str
     steps: tuple[Step, ...] = ()
+    choices: tuple[NextStep, ...] = ()  # the steps that keep each of a local cluster's histories
 
     @property
     def servers(self) -> list[str]:
@@ -74,6 +76,7 @@ class NextStep:
             "confirm": self.confirmation,
             "command": self.command,
             "actions": [{"kind": str(one.action), "server": one.target, "command": one.command} for one in self.steps],
+            "choices": [choice.plain() for choice in self.choices],
         }
 
 
@@ -95,10 +98,14 @@ def next_step(diagnosis: Diagnosis) -> NextStep | None:
         return NextStep(Kind(first.action), label, text, same)
     if diagnosis.health is Health.UNKNOWN and case.cluster.claim and not diagnosis.other_cases:
         return NextStep(Kind.WAIT, "Wait", "Wait until the new leader's state is known.")
+    return _together("Repair the cluster", text, steps)
+
+
+def _together(label: str, text: str, steps: Sequence[Step]) -> NextStep:
     # Clearing the faults can change what's left to repair.
     end = next((index + 1 for index, step in enumerate(steps) if step.action is Action.CLEAR_FAULTS), len(steps))
     descriptions = " ".join(f"{step.description}." for step in steps[:end])
-    return NextStep(Kind.REPAIR, "Repair the cluster", f"{text} {descriptions}".strip(), tuple(steps[:end]))
+    return NextStep(Kind.REPAIR, label, f"{text} {descriptions}".strip(), tuple(steps[:end]))
 
 
 def _has_action(step: Step) -> bool:
@@ -118,7 +125,11 @@ def _reasons(diagnosis: Diagnosis, step: Step) -> list[str]:
 def _without_button(diagnosis: Diagnosis, steps: Sequence[Step]) -> NextStep:
     cluster = diagnosis.case.cluster
     if steps and steps[0].action is Action.CHOOSE:
-        return NextStep(Kind.MANUAL, "Choose a history", " ".join(step.as_line() for step in steps))
+        choices = tuple(
+            _together(f"Keep the history on {servers}", "", [step for step in repair.steps if step.action])
+            for servers, repair in (diagnosis.repair.choices if diagnosis.repair else ())
+        )
+        return NextStep(Kind.MANUAL, "Choose a history", " ".join(step.as_line() for step in steps), choices=choices)
     if diagnosis.case.processes and not cluster.has_quorum and not _has_disk_problem(diagnosis):
         return NextStep(Kind.WAIT, "Wait", _WAIT_FOR_ELECTION)
     own_steps = (step for finding in diagnosis.findings for step in finding.steps)
@@ -138,11 +149,14 @@ def _for_other_products(diagnosis: Diagnosis) -> Iterator[Step]:
     injected = (finding for finding in diagnosis.findings if finding.cause is Cause.INJECTED)
     yield from (step for finding in injected for step in finding.steps)
     for process in case.processes:
-        if (process.paused or not process.running) and _may_be_member(process.raft_address, process.api_address, case):
-            yield from host_steps.bring_back(local_replica(process))
+        if (process.paused or not process.running) and _may_be_member(process, case):
+            # Without a member list, nothing shows whether a server was removed with the product's own commands.
+            condition = "" if case.cluster.members else "none of these servers was removed from the cluster"
+            yield from host_steps.bring_back(local_replica(process), condition)
     yield from (step for finding in diagnosis.findings for step in finding.steps if not step.action)
 
 
-def _may_be_member(raft_address: str, api_address: str, case: Case) -> bool:
-    members = case.cluster.members
-    return not members or any(raft_address == one.member.address or api_address == one.api_address for one in members)
+def _may_be_member(process: LocalProcess, case: Case) -> bool:
+    if not (members := case.cluster.members):
+        return not process.was_removed
+    return any(process.raft_address == one.member.address or process.api_address == one.api_address for one in members)

@@ -7,6 +7,7 @@ from raftsim.ops.why.case import Case
 from raftsim.ops.why.diagnosis import ACCESS_PROBLEMS, Diagnosis
 from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.gaps import missing_evidence
+from raftsim.ops.why.probes import Readiness
 from raftsim.ops.why.report import unreachable_error
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import State, follower_report
@@ -38,6 +39,7 @@ def describe_cluster(diagnosis: Diagnosis) -> Observed:
         tuple(_describe_server(server, diagnosis) for server in cluster.members),
         may_be_split=_may_be_split(diagnosis),
         is_diagnosed=True,
+        is_probed=bool(cluster.readiness) and not cluster.with_readiness([Readiness.UNCHECKED, Readiness.PENDING]),
         warnings=(
             *(finding.summary for finding in diagnosis.findings if finding.cause not in _ALARMS),
             *(step.as_line() for step in missing_evidence(diagnosis)),

@@ -1,7 +1,7 @@
 """The program that `agent/verdict_process.py` starts. It reports verdicts until its input is closed.
 
-The page needs no token, but a local cluster is read with its owner's permissions. So the reports omit the list of
-faults, and with ACLs, the errors from the servers' logs. Either can name a variable.
+The page needs no token, but a local cluster is read with its owner's permissions. So the reports omit the cluster's
+directory, the list of faults, and with ACLs, the errors from the servers' logs. The last two can name a variable.
 """
 
 import json
@@ -9,6 +9,7 @@ import os
 import threading
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -18,8 +19,9 @@ from raftsim.api_client.tls_options import TlsOptions
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.ops.why.diagnosis import Diagnosis
-from raftsim.ops.why.monitor import follow, follow_local
-from raftsim.ops.why.verdict import verdict_of
+from raftsim.ops.why.local_paths import without_local_paths
+from raftsim.ops.why.monitor import follow, follow_local, verdicts
+from raftsim.ops.why.verdict import Verdict
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.servers import Servers
 
@@ -27,11 +29,15 @@ from raftsim.products.servers import Servers
 def main(requests: BinaryIO, responses: BinaryIO, address: str, tls: dict[str, Any], directory: str) -> None:
     """`directory` belongs to the server's local cluster, or is "" if it has none."""
     threading.Thread(target=_exit_at_end_of, args=(requests.fileno(),), daemon=True).start()
-    for diagnosis in _diagnoses(address, TlsOptions(**tls), directory):
-        verdict = verdict_of(diagnosis).plain()
-        del verdict["faults"]
-        responses.write(json.dumps(verdict).encode() + b"\n")
+    for verdict in verdicts(partial(_diagnoses, address, TlsOptions(**tls), directory)):
+        responses.write(json.dumps(verdict and _public(verdict, directory)).encode() + b"\n")
         responses.flush()
+
+
+def _public(verdict: Verdict, directory: str) -> dict[str, Any]:
+    shown = without_local_paths(verdict.plain(), Path(directory)) if directory else verdict.plain()
+    del shown["faults"]
+    return shown
 
 
 def _exit_at_end_of(descriptor: int) -> None:

@@ -6,7 +6,7 @@ from typing import Any, Final
 from raftsim.base.phrases import listed
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.diagnosis import Diagnosis, Health
-from raftsim.ops.why.next_step import NextStep, next_step
+from raftsim.ops.why.next_step import Kind, NextStep, next_step
 from raftsim.ops.why.probes import Readiness
 from raftsim.ops.why.server_state import WORKING, State
 from raftsim.products.observation import Reachability
@@ -50,6 +50,21 @@ def verdict_of(diagnosis: Diagnosis) -> Verdict:
         problems=tuple(finding.summary for finding in diagnosis.findings),
         faults=tuple(fault.describe() for fault in case.faults),
         next=next_step(diagnosis),
+    )
+
+
+def unchecked_verdict(reason: str) -> Verdict:
+    """Return the verdict for a cluster that can't be observed, such as one that was destroyed."""
+    problem = f"The last attempt failed: {reason.removesuffix('.')}."
+    return Verdict(
+        health=Health.UNKNOWN,
+        headline="Unknown: the cluster can't be checked",
+        leader=None,
+        writable=None,
+        tolerance=None,
+        problems=(problem,),
+        faults=(),
+        next=NextStep(Kind.WAIT, "Wait", problem),
     )
 
 

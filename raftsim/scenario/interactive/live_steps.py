@@ -4,6 +4,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace
+from functools import cached_property
 from itertools import permutations
 from typing import Final, NamedTuple
 
@@ -58,7 +59,6 @@ class LiveInteractiveSteps:
 
     def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
-        self._faults = AttachedFaults(cluster, scenario_from_head({"name": NAME, **self._head()}, NAME))
         self._target: LiveTarget | None = None
         self._steps: InteractiveSteps | None = None
         self._last_faults = ObservedFaults()  # as of the last step
@@ -76,16 +76,18 @@ class LiveInteractiveSteps:
     def do(self, step: Step, *, follows: bool = False) -> Future[str]:  # noqa: ARG002 - live servers can't rewind
         return self._executor.submit(self._execute, step)
 
-    def replace_history[T](self, work: Callable[[], T]) -> Future[T]:
-        """Run `work` between steps. It may start servers or force a recovery, so the recording starts over."""
+    def replace_history[T](self, work: Callable[[], T], unless: Callable[[T], bool] = lambda _: False) -> Future[T]:
+        """Run `work` between steps. The recording starts over, `unless` the result shows that the data was kept."""
 
         def run() -> T:
+            names, self._last_names = self._last_names, ()
             try:
-                return work()
+                result = work()
             except ClusterError as error:
                 raise Refused(str(error)) from None
-            finally:
-                self._last_names = ()
+            if unless(result):
+                self._last_names = names
+            return result
 
         return self._executor.submit(run)
 
@@ -96,6 +98,11 @@ class LiveInteractiveSteps:
         self._executor.shutdown(cancel_futures=True)
         if self._target is not None:
             self._target.disconnect()
+
+    @cached_property
+    def _faults(self) -> AttachedFaults:
+        """Read on the first step, so that the page can open and repair a cluster with a corrupt faults.json."""
+        return AttachedFaults(self._cluster, scenario_from_head({"name": NAME, **self._head()}, NAME))
 
     def _head(self) -> Document:
         return {"cluster": cluster_of(replace(self._cluster.plan.spec, nodes=len(self._cluster.nodes)))}

@@ -56,6 +56,7 @@ class ClusterSection(TypedDict, total=False):
     version: str | float
     safeguards: bool
     retry_join: bool
+    probed: bool
     membership: str
     alarms: Sequence[str]
     autopilot: str | _Autopilot

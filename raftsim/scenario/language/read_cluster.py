@@ -66,6 +66,7 @@ KEYS: Final[dict[str, Schema]] = {
     "safeguards": schemas.BOOLEAN,
     "retry_join": schemas.BOOLEAN,
     "membership": enum_of((KNOWN, UNKNOWN)),
+    "probed": schemas.BOOLEAN,
     "autopilot": one_of({"const": UNKNOWN}, object_with(AUTOPILOT_KEYS)),
     "alarms": schemas.list_of({"type": "string", "pattern": f"^{ALARM.pattern}$"}),
 }
@@ -153,6 +154,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
         safeguards=safeguards,
         retry_join=block.get("retry_join", Field.boolean, default=True),
         membership_known=block.get("membership", lambda value: value.choice((KNOWN, UNKNOWN)), KNOWN) == KNOWN,
+        probed=block.get("probed", Field.boolean, default=False),
         autopilot=autopilot,
         autopilot_known=autopilot_known,
         alarms=block.get("alarms", _alarms, ()),

@@ -16,6 +16,7 @@ from raftsim.scenario.model.operator_calls import CHANGES, REFERENCE, TIME_REFER
 from raftsim.scenario.model.selectors import ALL, LEADER, Selector
 from raftsim.scenario.steps import operator_actions
 from raftsim.scenario.steps.fault_actions import PeersJson
+from raftsim.server.fresh_indexes import MAX_CHOSEN_INDEX
 
 METHODS: Final = ("get", "put", "post", "delete")
 MAX_JOINING: Final = 9
@@ -129,7 +130,8 @@ def _save(block: Block, field: Field, names: Names) -> operator_actions.SaveSnap
 
 
 def _restore(block: Block, field: Field, names: Names) -> operator_actions.RestoreSnapshot:
-    return operator_actions.RestoreSnapshot(names.snapshot(field), _retry_policy(block, names))
+    min_index = block.get("min_index", lambda value: value.integer(1, MAX_CHOSEN_INDEX), 0)
+    return operator_actions.RestoreSnapshot(names.snapshot(field), _retry_policy(block, names), min_index)
 
 
 def _peers_json(_block: Block, field: Field, names: Names) -> PeersJson:
@@ -341,11 +343,15 @@ class OperatorSteps(StepMethods):
         self,
         snapshot: str,
         *,
+        min_index: int | None = None,
         via: Servers | None = None,
         within: Duration | None = None,
         retry: Duration | None = None,
     ) -> None:
-        """Restore the cluster's state from a saved snapshot. Writes made after the snapshot are lost."""
+        """Restore the cluster's state from a saved snapshot. Writes made after the snapshot are lost.
+
+        `min_index` is the lowest index that clients see afterward.
+        """
 
     @waiting_step(request, schemas.reference("request"))
     def operator(

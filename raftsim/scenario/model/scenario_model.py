@@ -101,6 +101,7 @@ class ScenarioCluster:
     safeguards: bool = False  # whether the model keeps raftsim's rules for removals, instead of the product's
     retry_join: bool = True  # whether a server that moves is given the other servers' current addresses
     membership_known: bool = True  # if false, the real cluster may have other members than `names`
+    probed: bool = False  # whether the real servers' disks and links were tested when the model was made
     alarms: tuple[str, ...] = ()  # active alarms, such as NOSPACE, which make the real cluster reject writes
     product_ids: Mapping[str, str] = field(default_factory=dict)  # only those specified in the file
     product_names: Mapping[str, str] = field(default_factory=dict)  # only those specified in the file

@@ -35,6 +35,7 @@ from raftsim.server.committed_configurations import votes_of
 from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
 RETRY_DELAY_S: Final = 0.5  # delay between attempts when `retry` is set
+_SNAPSHOT: Final = "/v1/operator/snapshot"
 AUTOPILOT_S: Final = 15.0  # autopilot promotes a server after it has been healthy for 10 s
 LEAVE_S: Final = 20.0  # Consul exits at most 15 s after it starts to leave, and Nomad sooner
 
@@ -270,7 +271,8 @@ class SaveSnapshot:
         await self.retry_policy.wait_for_leader(context)
         writes = context.expected_values()
         started_s = context.requests.timestamp()
-        archive = await _snapshot_request(context, "save", self.name, self.retry_policy, "GET")
+        call = Call("GET", _SNAPSHOT, as_owner=True)
+        archive = await _snapshot_request(context, "save", self.name, self.retry_policy, call)
         context.snapshots[self.name] = SavedState(archive, writes, started_s, context.target.now())
 
 
@@ -280,14 +282,17 @@ class RestoreSnapshot:
 
     name: str
     retry_policy: RetryPolicy
+    min_index: int = 0
 
     async def execute(self, context: RunContext) -> None:
         await self.retry_policy.wait_for_leader(context)
         saved = context.snapshots[self.name]
         completed_counts = [batch.completed_counts() for batch in context.batches]
+        query = f"?min_index={self.min_index}" if self.min_index else ""
+        call = Call("PUT", _SNAPSHOT + query, saved.archive, as_owner=True)
         sent_s = context.requests.timestamp()
         try:
-            await _snapshot_request(context, "restore", self.name, self.retry_policy, "PUT", saved.archive)
+            await _snapshot_request(context, "restore", self.name, self.retry_policy, call)
         except Ended:
             context.requests.end_guarantees(sent_s)  # The restore may still take effect.
             raise
@@ -301,11 +306,10 @@ class RestoreSnapshot:
 
 
 async def _snapshot_request(
-    context: RunContext, verb: str, snapshot: str, retry_policy: RetryPolicy, method: str, archive: bytes = b""
+    context: RunContext, verb: str, snapshot: str, retry_policy: RetryPolicy, call: Call
 ) -> bytes:
     """Send a snapshot request and return the response body. Raises Ended if the request fails."""
     label = f"{verb} {snapshot}"
-    call = Call(method, "/v1/operator/snapshot", archive, as_owner=True)
     via, reply = await _retry_until_done(context, label, retry_policy, call, lambda *_: True, verb=verb)
     if reply.outcome != OK:
         raise context.violated(f"{label} via {via}: {format_reply(reply)}")

@@ -137,6 +137,7 @@ def test_model_of_a_live_cluster_has_its_configuration(raft_protocol: int, tmp_p
     finally:
         cluster.stop()
     assert sorted(server["Voter"] for server in original) == [False, True, True]
+    assert parse(file.read_text(), "").cluster.probed
     expected = f"  - operator: {{get: {CONFIGURATION}}}\n    body: {flow({'Servers': original})}\n"
     assert run_simulated(parse(file.read_text() + expected, ""), 5, lambda _: None).verdict == PASS
 

@@ -183,8 +183,10 @@ def test_ctrl_c_leaves_no_error_in_the_process_pool(monkeypatch: pytest.MonkeyPa
     assert errors == []
 
 
-@pytest.mark.parametrize(("product", "is_probed"), [("raftsim", True), ("nomad", False)])
+@pytest.mark.parametrize(("product", "is_probed"), [("raftsim", True), ("raftsim", False), ("nomad", False)])
 def test_safe_verdict_says_what_was_not_checked(product: str, *, is_probed: bool) -> None:
-    line = verdict(assess(plan(model(product, 5), "stop n2"), range(1), 1, lambda _: None))
+    head = model(product, 5)
+    head["cluster"] |= {"probed": True} if is_probed else {}
+    line = verdict(assess(plan(head, "stop n2"), range(1), 1, lambda _: None))
     assert line.startswith("SAFE: ")
     assert line.endswith("(not checked: idle disks, packet loss)") != is_probed

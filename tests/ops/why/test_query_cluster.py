@@ -26,6 +26,7 @@ def test_only_a_healthy_cluster_has_a_flawless_model(name):
     cluster = parse(text, "").cluster
     is_flawless = cluster.membership_known and not (cluster.down or cluster.assumed_up)
     assert is_flawless == (diagnosis.health is Health.HEALTHY)
+    assert not cluster.probed  # Only raftsim's servers can be probed.
     assert all(finding.summary in text for finding in diagnosis.findings)
 
 

@@ -145,3 +145,16 @@ def test_removed_server_is_only_started_for_an_election_after_confirmation() -> 
     assert "you accept starting the removed server c" in conditions.pop("c")
     assert conditions == {"a": "", "b": ""}
     assert verdict_of(diagnosis).next.servers == ["a", "b"]
+
+
+def test_stopped_product_asks_before_it_starts_servers_that_may_be_removed() -> None:
+    down = {"cluster": "", "running": False, "paused": False, "stop_reason": ""}
+    processes = tuple(
+        LocalProcess(id=id, name=id, api_address=f"http://{id}", raft_address=id, was_removed=id == "c", **down)
+        for id in "abc"
+    )
+    refused = Observation(address="", source=Source.LISTED, at_s=0, reach=Reachability.REFUSED)
+    seen = Round(observations=tuple(replace(refused, address=one.api_address) for one in processes))
+    step = verdict_of(diagnose(Survey(product="etcd", rounds=(seen,), processes=processes))).next
+    assert step.servers == ["a", "b"]
+    assert "was removed" in step.confirmation

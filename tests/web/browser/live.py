@@ -1,17 +1,14 @@
 """Real servers, and a page that shows and controls them."""
 
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
-from pathlib import Path
+from contextlib import contextmanager
 
 from playwright.async_api import Page
 
-from raftsim.cli.page.demo_page import serve_live_page
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.cluster_spec import ClusterSpec
-from raftsim.local_cluster.merged_events import MergedEvents
-from raftsim.ops.why.monitor import Monitor
-from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
+from tests.web.local_clusters import controls, running
+
+__all__ = ["controls", "running"]
 
 MAX_PRESSES = 12
 # The check and the press are one task, because a healthy cluster's highlighted button kills its leader.
@@ -26,30 +23,6 @@ ASKS_OR_IS_DONE = """() => {
   if (document.querySelector("#confirmation").open) return "asks";
   return !document.querySelector("#done").textContent.endsWith("…");
 }"""
-
-
-@contextmanager
-def running(directory: Path, spec: ClusterSpec) -> Iterator[LocalCluster]:
-    """A cluster with a leader."""
-    cluster = LocalCluster.create(directory / "cluster", spec, tied=True)
-    try:
-        cluster.start()
-        assert cluster.await_leader(60)
-        yield cluster
-    finally:
-        cluster.destroy()
-
-
-@contextmanager
-def controls(cluster: LocalCluster) -> Iterator[tuple[str, LiveInteractiveSteps]]:
-    """Serve the web UI as `raftsim ui -attach` does, and yield its URL and its runner."""
-    with (
-        closing(LiveInteractiveSteps(cluster)) as runner,
-        MergedEvents(cluster) as events,
-        Monitor(cluster) as monitor,
-        serve_live_page(cluster, events.follow, runner, monitor) as url,
-    ):
-        yield url, runner
 
 
 @contextmanager

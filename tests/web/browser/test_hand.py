@@ -1,11 +1,12 @@
 """Test web UI actions on live servers, and replay the recorded scenario in virtual time."""
 
+import asyncio
 import re
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from playwright.async_api import Page, expect
+from playwright.async_api import Page, Route, expect
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
@@ -74,9 +75,20 @@ async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, a
     await page.keyboard.press(second[1])
     await page.keyboard.press(",")  # back in time
     await expect(page.get_by_text("You're viewing the past.")).to_be_visible()
-    remove = page.get_by_role("region", name="Actions").get_by_role("button", name="Remove")
+    remove = page.get_by_role("region", name="Actions").get_by_role("button", name="Remove peer")
     assert await remove.evaluate(CLICK_AND_UNDO) == [f"3{second}: Remove peer Undo", ""]
-    await click_action(page, "Remove peer", f"Removed {second}.")  # after three seconds in which it can be cancelled
+    await expect(remove).to_be_enabled()
+    release = asyncio.Event()
+
+    async def hold(route: Route) -> None:
+        await release.wait()
+        await route.continue_()
+
+    await page.route("**/ui/do", hold, times=1)
+    await click_action(page, "Remove peer", "Remove peer…")  # after three seconds in which it can be canceled
+    await expect(remove).to_be_disabled()
+    release.set()
+    await expect(page.locator("#done")).to_have_text(f"Removed {second}.")
     await expect(page.locator("#clock")).to_have_text("now")
     await page.keyboard.press(third[1])
     await click_action(page, "Read", f"Read web/x = alice through {third}.")

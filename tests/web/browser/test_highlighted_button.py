@@ -21,6 +21,7 @@ from tests.agent.processes import running
 from tests.ops.why.following.broken_clusters import broken_cluster
 from tests.web.browser import live
 from tests.web.browser.look import assert_accessible, assert_fits
+from tests.web.local_clusters import fork_history
 
 pytestmark = pytest.mark.live
 FIRST, LAST = map(int, os.environ.get("BROKEN_CLUSTERS", "0..2").split(".."))
@@ -94,6 +95,26 @@ async def test_recovery_with_acls_and_tls_asks_first(visit, browser, tmp_path):
         await page.get_by_role("button", name="Read", exact=True).click()
         await expect(page.locator("#done")).to_contain_text("Read web/x")
         await photograph(browser, address, "healthy", "Healthy")
+        await visit.leave()
+
+
+async def test_user_picks_the_history_to_keep(visit, tmp_path):
+    with live.running(tmp_path, ClusterSpec(3, 0, 0, faults=True)) as cluster, live.page(cluster) as address:
+        fork_history(cluster)
+        page = await visit(address, width=390)
+        highlighted, dialog = page.locator("#actions .next"), page.locator("#confirmation")
+        await expect(highlighted).to_have_text("Choose a history")
+        await highlighted.click()
+        await expect(dialog.get_by_role("button")).to_have_count(3)
+        await assert_accessible(page)
+        await assert_fits(page)
+        if directory := os.environ.get("WEB_UI_SCREENSHOTS"):
+            await page.screenshot(path=Path(directory) / "choice.png")
+        await dialog.get_by_role("button", name="Keep the history on n1 and n2").click()
+        await expect(dialog).to_contain_text("Delete n3's data")
+        await dialog.get_by_role("button", name="Continue").click()
+        await expect(page.locator("#done")).to_contain_text("The backup is in")
+        await expect(page.locator("#headline")).to_contain_text("Healthy")
         await visit.leave()
 
 

@@ -96,7 +96,7 @@ def restart_and_wait(replica: Replica) -> Step:
     assert replica.process is not None
     command = cluster_command(replica.process, "node", "restart", "-wait", replica.name)
     step = _step(f"Start {replica.name}, and wait until it has caught up", [replica], command)
-    return replace(step, action=Action.START, target=replica.name)
+    return replace(step, action=Action.START_AND_WAIT, target=replica.name)
 
 
 def replace_rejected_data(replicas: Sequence[Replica], contact: Replica) -> Step:

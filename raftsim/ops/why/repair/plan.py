@@ -16,6 +16,7 @@ class Repair:
 
     steps: tuple[Step, ...] = ()
     fallbacks: tuple[Step, ...] = ()
+    choices: tuple[tuple[str, Repair], ...] = ()  # if the operator has to choose: each history's servers and its repair
 
     def divide_among(self, findings: Sequence[Finding]) -> tuple[Finding, ...]:
         """Return the findings, gravest first, with their parts of this repair.

@@ -115,7 +115,7 @@ export class ActionsPanel {
     const key = `${chosen} ${server && statusText(server)} ${this.#actions.map(({ label }) => label)} ${run.names.ids.size}`;
     if (key !== this.#drawn) this.#drawActions(chosen, run, server ? statusText(server) : "");
     this.#drawn = key;
-    this.#drawNextStep(suggestion(liveVerdict()));
+    this.#drawNextStep(suggestion(liveVerdict(), moment.real));
     drawFaults(liveVerdict()?.faults ?? []);
     this.#messageControls?.draw(moment, this.#holds);
     this.#partitionControls?.draw(moment);
@@ -202,11 +202,14 @@ export class ActionsPanel {
    */
   #button({ label, step, key, irreversible }, namesServer = false) {
     const runNow = () => this.#runStep(label, step);
-    const delay = () => doAfterDelay(namesServer ? label : `${this.#chosen}: ${label}`, runNow);
+    const delay = () => {
+      const name = namesServer ? label : `${this.#chosen}: ${label}`;
+      return this.#busy.duringDelayed(JSON.stringify(step), () => doAfterDelay(name, runNow));
+    };
     const click = () => (irreversible && this.moment()?.real ? delay() : runNow());
     const title = key && `${label} (${key})`;
     const attributes = { type: "button", "data-step": JSON.stringify(step), "aria-keyshortcuts": key, title, click };
-    return h("button", attributes, label);
+    return h("button", { ...attributes, "aria-disabled": this.#busy.isDelayed(JSON.stringify(step)) && "true" }, label);
   }
 
   /** Move the focus to a server's actions on Enter or right-click. @param {Event} event */

@@ -10,9 +10,12 @@ export class BusyButtons {
   count = 0;
   /** The button whose click is being handled. @type {Element | null} */
   #clicked = null;
+  /** The `data-step` of each action that's waiting for its delay, or running after it. @type {Set<string>} */
+  #delayed = new Set();
 
   /** @param {HTMLElement} panel */
   constructor(panel) {
+    this.panel = panel;
     panel.addEventListener("click", this.#filterClick, { capture: true });
   }
 
@@ -28,6 +31,31 @@ export class BusyButtons {
       this.count -= 1;
       if (button) setAttributes(button, { "aria-disabled": null });
     }
+  }
+
+  /**
+   * Disable every button for a step from the start of its delay until it's done. The panel may redraw them meanwhile.
+   * @param {string} step @param {() => Promise<unknown>} action
+   */
+  async duringDelayed(step, action) {
+    this.#delayed.add(step);
+    this.#mark(step);
+    try {
+      await action();
+    } finally {
+      this.#delayed.delete(step);
+      this.#mark(step);
+    }
+  }
+
+  /** @param {string} step */
+  isDelayed = (step) => this.#delayed.has(step);
+
+  /** @param {string} step */
+  #mark(step) {
+    for (const button of this.panel.querySelectorAll("[data-step]"))
+      if (button.getAttribute("data-step") === step)
+        setAttributes(button, { "aria-disabled": this.isDelayed(step) && "true" });
   }
 
   /** @param {MouseEvent} event */

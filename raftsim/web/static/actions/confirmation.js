@@ -5,25 +5,39 @@ import { byId, h } from "../page/dom.js";
 /** @typedef {import("../page/server_requests.js").Question} Question */
 
 /** @param {Question} question @returns {Promise<boolean>} */
-export function confirm({ warning, consequences, prompt, logs }) {
+export async function confirm({ warning, consequences, prompt, logs }) {
+  const content = [...(logs ? logComparison(logs) : []), ...consequences.map((text) => h("p", {}, text))];
+  const yes = h("button", { value: "yes", class: "danger", click: ignoreRepeat }, "Continue");
+  return (await ask(warning, content, [h("b", {}, prompt), cancelButton(), yes])) === "yes";
+}
+
+/**
+ * Let the user pick one of several steps. Return its label, or "" if they cancel.
+ * @param {string} title @param {string} reason @param {{label: string, text: string, confirm?: string}[]} choices
+ */
+export function choose(title, reason, choices) {
+  const explain = (/** @type {(typeof choices)[number]} */ { label, text, confirm: condition }) =>
+    h("p", {}, h("b", {}, `${label}: `), condition || text);
+  const buttons = choices.map(({ label }) => h("button", { value: label, click: ignoreRepeat }, label));
+  return ask(title, [h("p", {}, reason), ...choices.map(explain)], [cancelButton(), ...buttons]);
+}
+
+const cancelButton = () => h("button", { autofocus: true }, "Cancel");
+
+/**
+ * Show the dialog, and return the value of the button that closed it.
+ * @param {string} title @param {Element[]} content @param {Element[]} controls @returns {Promise<string>}
+ */
+function ask(title, content, controls) {
   const dialog = byId("confirmation");
   dialog.replaceChildren(
-    h("h2", { id: "confirmation-title" }, warning),
-    ...(logs ? logComparison(logs) : []),
-    ...consequences.map((text) => h("p", {}, text)),
-    h(
-      "form",
-      { method: "dialog", class: "row" },
-      h("b", {}, prompt),
-      h("button", { autofocus: true }, "Cancel"),
-      h("button", { value: "yes", class: "danger", click: ignoreRepeat }, "Continue"),
-    ),
+    h("h2", { id: "confirmation-title" }, title),
+    ...content,
+    h("form", { method: "dialog", class: "row" }, ...controls),
   );
   dialog.returnValue = "";
   dialog.showModal();
-  return new Promise((resolve) =>
-    dialog.addEventListener("close", () => resolve(dialog.returnValue === "yes"), { once: true }),
-  );
+  return new Promise((resolve) => dialog.addEventListener("close", () => resolve(dialog.returnValue), { once: true }));
 }
 
 /** The dialog can open under the pointer in the middle of a double click. @param {MouseEvent} event */

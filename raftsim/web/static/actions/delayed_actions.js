@@ -12,11 +12,15 @@ const GRACE_S = 3;
 const pending = new Map();
 
 /**
- * Run an action after three seconds unless the user cancels it.
- * @param {string} label @param {() => void} act
+ * Run an action after three seconds unless the user cancels it. Resolves once it's done or canceled.
+ * @param {string} label @param {() => Promise<unknown>} act
  */
-export function doAfterDelay(label, act) {
-  if (pending.has(label)) return;
+export async function doAfterDelay(label, act) {
+  if (await new Promise((resolve) => countDown(label, resolve))) await act();
+}
+
+/** @param {string} label @param {(hasElapsed: boolean) => void} end */
+function countDown(label, end) {
   let secondsLeft = GRACE_S;
   const countdown = h("span", {}, secondsLeft);
   const ring = svg("svg", { viewBox: "0 0 24 24" }, svg("circle", { cx: 12, cy: 12, r: 10, pathLength: 1 }));
@@ -24,14 +28,13 @@ export function doAfterDelay(label, act) {
     clearInterval(timer);
     pending.delete(label);
     line.remove();
+    end(!secondsLeft);
   };
   const undo = h("button", { type: "button", "aria-keyshortcuts": "u", title: "Undo (u)", click: dismiss }, "Undo");
   const line = h("p", {}, h("span", { class: "left", "aria-hidden": "true" }, ring, countdown), `${label} `, undo);
   const timer = setInterval(() => {
     setText(countdown, String(--secondsLeft));
-    if (secondsLeft) return;
-    dismiss();
-    act();
+    if (!secondsLeft) dismiss();
   }, 1000);
   pending.set(label, dismiss);
   byId("due").append(line);

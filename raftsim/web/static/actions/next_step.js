@@ -3,7 +3,7 @@
 import { followNextStep } from "../page/server_requests.js";
 import { liveVerdict } from "../run/live_verdict.js";
 import { KILL_LEADER } from "./cluster_actions.js";
-import { confirm } from "./confirmation.js";
+import { choose, confirm } from "./confirmation.js";
 
 /** @typedef {import("../page/server_requests.js").Verdict} Verdict */
 /** @typedef {import("./server_actions.js").ServerAction} ServerAction */
@@ -12,9 +12,14 @@ import { confirm } from "./confirmation.js";
 /** The key of a pseudo-step that stands for the verdict's next step. Its value is that step's label. */
 export const NEXT = "next";
 const VERDICT_LAG_MS = 5000;
+const CANCELED = { told: "canceled before discarding any data" };
+const CHOOSE = "The servers have separate histories, and the logs don't show that one has all of the others' writes.";
 
-/** @param {Verdict | null} verdict @returns {Suggestion} */
-export function suggestion(verdict) {
+/**
+ * @param {Verdict | null} verdict @param {boolean} isLive whether the servers are live, so that commands can reach them
+ * @returns {Suggestion}
+ */
+export function suggestion(verdict, isLive) {
   if (!verdict) return { advice: "Checking the cluster…", actions: [] };
   const { next, tolerance, writable } = verdict;
   if (!next && tolerance) return { advice: "All members are up. Try a failover.", actions: [KILL_LEADER] };
@@ -22,8 +27,10 @@ export function suggestion(verdict) {
     const advice = "It takes three voters to survive a failure.";
     return { advice, actions: [{ label: "Add a voter", step: { join: 1 } }] };
   }
-  const { label, text, command, actions } = next;
-  if (!actions.length || actions.some(({ kind }) => kind === "command")) return { advice: text, command, actions: [] };
+  const { label, text, command, actions, choices = [] } = next;
+  const needsTerminal = !isLive && [next, ...choices].some((step) => step.actions.some(({ kind }) => kind === "command"));
+  if (needsTerminal || !(actions.length || choices.length)) return { advice: text, command, actions: [] };
+  if (choices.length) return { advice: CHOOSE, actions: [{ label, step: { [NEXT]: label } }] };
   // A member that's down can also be removed, as long as the others can commit that.
   const removals = (writable && next.kind === "start" ? actions : [])
     .filter(({ kind }) => kind === "start")
@@ -31,13 +38,21 @@ export function suggestion(verdict) {
   return { advice: text, actions: [{ label, step: { [NEXT]: label } }, ...removals] };
 }
 
+/** Run the verdict's next step, or the one of its choices that the user picks. @param {string} label */
+export async function runNextStep(label) {
+  const next = liveVerdict()?.next;
+  const chosen = next?.label === label && next.choices?.length ? await choose(label, CHOOSE, next.choices) : label;
+  return chosen ? runChosen(label, chosen, []) : CANCELED;
+}
+
 /**
- * Have the backend run the verdict's next step, and ask the user each question that it returns.
- * @param {string} label @param {string[]} [confirmed] the keys of the questions so far
+ * Have the backend run a step, and ask the user each question that it returns.
+ * @param {string} label the label of the verdict's next step @param {string} chosen that label, or one of a choice
+ * @param {string[]} confirmed the keys of the questions so far
  * @returns {ReturnType<typeof followNextStep>}
  */
-export async function runNextStep(label, confirmed = []) {
-  const answer = await followNextStep(label, confirmed);
+async function runChosen(label, chosen, confirmed) {
+  const answer = await followNextStep(chosen, confirmed);
   if (answer.error) return answer;
   if (!answer.question) {
     // The verdict lags behind the cluster, and would offer the step that has just run.
@@ -46,6 +61,6 @@ export async function runNextStep(label, confirmed = []) {
       await new Promise((resolve) => setTimeout(resolve, 100));
     return answer;
   }
-  if (!(await confirm(answer.question))) return { told: "canceled before discarding any data" };
-  return runNextStep(label, [...confirmed, answer.question.key]);
+  if (!(await confirm(answer.question))) return CANCELED;
+  return runChosen(label, chosen, [...confirmed, answer.question.key]);
 }

@@ -91,8 +91,8 @@ export const fetchIsSimulated = async () => host === siteFolder || !!(await host
 
 /**
  * The JSON of `ops/why/verdict.py`. `next` is null if the cluster is healthy.
- * @typedef {{kind: string, label: string, text: string, command: string, actions: {kind: string, server: string}[]}}
- *   NextStep
+ * @typedef {{kind: string, label: string, text: string, confirm?: string, command: string,
+ *   actions: {kind: string, server: string}[], choices?: NextStep[]}} NextStep
  * @typedef {{health: "healthy" | "degraded" | "outage" | "unknown", headline: string, writable: boolean | null,
  *   tolerance: number | null, faults: string[], next: NextStep | null}} Verdict
  */

@@ -50,6 +50,8 @@ COMMANDS = {
     "clock": ["node clock {a} -rate=2", "node clock {a} -rate=0.5"],
     "slow": ["node slow {a} -apply=1s"],
 }
+# With these options, messages or syncs still complete, but late or by chance. So a write can succeed or fail.
+_CHANCY = ("-loss=", "-delay=", "-bandwidth=", "-slow=", "-apply=")
 # Each of these is a method of `BrokenCluster`.
 SITUATIONS = ("hold", "intercept", "wipe_majority", "wipe_all", "stop_cluster", "stall_majority")
 
@@ -77,6 +79,7 @@ class BrokenCluster:
         self.transcript = [f"seed {seed}"]
         self.variables = {"RAFTSIM_HOME": os.fspath(home)}
         self.removed: set[str] = set()
+        self.leaves_writes_to_chance = False
         self._directory = home / "clusters" / "default"
         self._rng = Random(seed)
 
@@ -122,7 +125,9 @@ class BrokenCluster:
             if kind in SITUATIONS:
                 getattr(self, kind)()
                 continue
-            self.raftsim(f"cluster {self._rng.choice(COMMANDS[kind]).format(a=a, b=b)}")
+            command = self._rng.choice(COMMANDS[kind]).format(a=a, b=b)
+            if self.raftsim(f"cluster {command}").code == 0 and any(option in command for option in _CHANCY):
+                self.leaves_writes_to_chance = True
             if kind == "wipe":
                 self._maybe_start([a])
 

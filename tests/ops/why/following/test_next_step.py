@@ -1,21 +1,24 @@
 """In generated broken clusters, every display has the same verdict, which is true, and whose next step repairs them.
 
-For other seeds, set VERDICT_SEEDS to a range such as 100-129.
+For other seeds, set VERDICT_SEEDS to a range such as 100-129. With -rP, pytest shows how many comparisons each seed
+needed, and whether its verdict left the write's outcome unknown.
 """
 
 import json
 import os
+import re
 import shlex
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
 
 from raftsim.agent.process import DEAD, RUNNING
 from raftsim.faults.catalog import STEP_FAULTS
-from raftsim.ops.why.monitor import Monitor
+from raftsim.ops.why.local_paths import without_local_paths
 from tests.cli.pseudo_terminal import PseudoTerminal
 from tests.cli.terminal import COMMAND, run_on_terminal
 from tests.ops.why.following.broken_clusters import COMMANDS, BrokenCluster, broken_cluster
@@ -25,7 +28,7 @@ pytestmark = [pytest.mark.integration, pytest.mark.live]
 
 CI_SEEDS = (0, 1)  # a stopped cluster that needs a recovery, and a failing disk beside a paused server
 MAX_STEPS = 8
-ATTEMPTS = 5
+ATTEMPTS = 3
 SETTLE_S = 20
 
 
@@ -56,19 +59,26 @@ def status_page(site: BrokenCluster) -> dict | None:
     return node.exchange("/ui/verdict", None, cluster.credentials)["verdict"]
 
 
+def web_ui(terminal: PseudoTerminal) -> dict | None:
+    """Fetch the verdict as the page does, from the process that also draws the dashboard."""
+    port = wait_until(lambda: re.search(r"127\.0\.0\.1:(\d+)/ui/\?live", terminal.text), within_s=SETTLE_S)[1]
+    with closing(HTTPConnection("127.0.0.1", int(port), timeout=SETTLE_S)) as connection:
+        connection.request("GET", "/ui/verdict")
+        return json.load(connection.getresponse())["verdict"]
+
+
 @contextmanager
 def dashboard(site: BrokenCluster) -> Iterator[PseudoTerminal]:
     with PseudoTerminal([*COMMAND, "ui", "-attach", "-port=0"], columns=200, rows=40, **site.variables) as terminal:
         yield terminal
 
 
-def screens_that_disagree(site: BrokenCluster, document: dict, terminal: PseudoTerminal, monitor: Monitor) -> list[str]:
-    """Compare the screens with `why`. The web UI's backend sends the monitor's verdict."""
-    latest = monitor.latest()
-    verdicts = {"web UI": latest and latest.plain()}
+def screens_that_disagree(site: BrokenCluster, document: dict, terminal: PseudoTerminal) -> list[str]:
+    verdicts = {"web UI": web_ui(terminal)}
     if any(node.state() == RUNNING for node in site.cluster.nodes.values()):
         verdicts["status page"] = status_page(site)
-    expected = headline_of(document), document["Tolerance"], command_of(document)
+    public_command = without_local_paths({"command": command_of(document)}, site.cluster.directory)["command"]
+    expected = headline_of(document), document["Tolerance"], public_command
     problems = [
         f"{name}: {verdict}"
         for name, verdict in verdicts.items()
@@ -78,36 +88,48 @@ def screens_that_disagree(site: BrokenCluster, document: dict, terminal: PseudoT
     return problems if headline_of(document) in terminal.text else [*problems, f"dashboard: {terminal.lines[0]}"]
 
 
-def disagreements(site: BrokenCluster, document: dict, terminal: PseudoTerminal, monitor: Monitor) -> list[str]:
+def disagreements(site: BrokenCluster, document: dict, terminal: PseudoTerminal) -> list[str]:
     """Keep reading the screens, as an open page does, because a verdict takes a few rounds to settle."""
     _, status = run_on_terminal("cluster", "status", **site.variables)
     if headline_of(document) not in status or command_of(document) not in status:
         return [f"cluster status: {status}"]
     try:
-        wait_until(
-            lambda: not screens_that_disagree(site, document, terminal, monitor), within_s=SETTLE_S, interval_s=0.3
-        )
+        wait_until(lambda: not screens_that_disagree(site, document, terminal), within_s=SETTLE_S, interval_s=0.3)
     except TimedOut:
-        return screens_that_disagree(site, document, terminal, monitor)
+        return screens_that_disagree(site, document, terminal)
     return []
 
 
-def check_displays(site: BrokenCluster) -> dict:
-    """The displays aren't read at the same moment, and some faults keep causing elections, so try a few times."""
-    with dashboard(site) as terminal, Monitor(site.cluster) as monitor:
-        for _ in range(ATTEMPTS):
+def raft_state(site: BrokenCluster) -> list[tuple]:
+    """Return what the servers say about themselves, without any diagnosis."""
+    return [(status.process, status.role, status.term) for status in site.cluster.status()]
+
+
+def check_displays(site: BrokenCluster) -> tuple[dict, int]:
+    """Return the document that every display agrees with, and the number of comparisons.
+
+    The displays aren't read at the same moment, and some faults keep causing elections. So a comparison is repeated,
+    but only if a server's process, role, or term changed during it.
+    """
+    with dashboard(site) as terminal:
+        for attempt in range(1, ATTEMPTS + 1):
+            before = raft_state(site)
             document = why(site)
-            if not (problems := disagreements(site, document, terminal, monitor)):
-                return document
+            if not (problems := disagreements(site, document, terminal)):
+                return document, attempt
             site.transcript += problems
-    raise AssertionError("the displays disagree")
+            assert raft_state(site) != before, "the displays disagree about a cluster that didn't change"
+    raise AssertionError("the displays never agreed")
 
 
 def check_with_write(site: BrokenCluster, document: dict) -> None:
     succeeded = site.write_succeeds()
     site.transcript.append(f"the write {'succeeded' if succeeded else 'failed'}")
-    assert document["Writable"] in ("yes" if succeeded else "no", "unknown")
-    assert succeeded or document["Health"] != "healthy"
+    if document["Writable"] == "unknown":
+        assert site.leaves_writes_to_chance, "every fault has a definite effect, so the verdict must know it"
+        assert document["Health"] != "healthy"
+    else:
+        assert document["Writable"] == ("yes" if succeeded else "no")
 
 
 def run_command(site: BrokenCluster, line: str) -> None:
@@ -124,7 +146,8 @@ def test_next_step_leads_back_to_health(seed: int, tmp_path: Path, monkeypatch: 
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("RAFTSIM_HOME", os.fspath(tmp_path))
     with broken_cluster(seed, tmp_path) as site:
-        document = check_displays(site)
+        document, comparisons = check_displays(site)
+        print(f"seed {seed}: {comparisons=}, writable={document['Writable']}")  # noqa: T201
         check_with_write(site, document)
         for _ in range(MAX_STEPS):
             if command := command_of(document):
