@@ -41,7 +41,6 @@ _TAIL_LINES = 5
 CONFIG: Final = "agent.json"
 LOG: Final = "agent.log"
 POWERED_OFF: Final = "powered-off"
-BLOCKED: Final = "blocked.json"
 STATUS_TIMEOUT_S: Final = 1.0
 _FAULTS: Final = "/v1/raftsim/fault"  # available on servers that run with `-faults`
 _FAULTS_TIMEOUT_S: Final = 10.0  # injected slowdowns can delay the response
@@ -245,7 +244,7 @@ class ClusterNode:
                 self._log_start = log.tell()
                 system.fcntl.flock(log, system.fcntl.LOCK_SH)  # See `await_orphan`.
                 self._child = start_agent(arguments, log.fileno(), child_fd)
-                (self.directory / "pid").write_text(f"{ProcessId.of(self._child.pid)}\n")
+                write_atomically(self.directory / "pid", f"{ProcessId.of(self._child.pid)}\n")
                 system.fcntl.flock(log, system.fcntl.LOCK_UN)
         except OSError:
             os.close(ready)
@@ -357,9 +356,7 @@ class ClusterNode:
 
     def block(self, peer_ids: list[str], credentials: Credentials) -> int:
         """Block exactly these peers, and return the number of messages dropped. Raises ClusterError."""
-        dropped = int(self.exchange(f"{_FAULTS}/link", {"block": peer_ids}, credentials)["dropped"])
-        write_atomically(self.directory / BLOCKED, json.dumps(peer_ids))  # A paused server can't report them.
-        return dropped
+        return int(self.exchange(f"{_FAULTS}/link", {"block": peer_ids}, credentials)["dropped"])
 
     def active_faults(self, credentials: Credentials) -> dict[str, Any]:
         """Return the faults that the running server reports. Raises ClusterError, or KeyError for an old release."""
@@ -489,19 +486,6 @@ def _read_line(fd: int, deadline: float) -> bytes | None:
             return b""
         line += chunk
     return line
-
-
-def faults_file_of(node: ClusterNode) -> dict[str, Any]:
-    """Return the contents of the server's faults.json."""
-    return read_object(node.faults_path)
-
-
-def blocked_peers(node: ClusterNode) -> list[str]:
-    """Return the IDs of the peers that `block` last blocked for the current process."""
-    try:
-        return list(json.loads((node.directory / BLOCKED).read_bytes()))
-    except OSError, ValueError, TypeError:
-        return []
 
 
 def read_object(path: Path) -> dict[str, Any]:

@@ -188,3 +188,4 @@ def test_server_gets_the_faults_that_it_missed_and_keeps_its_others():
     cluster.resume("n1")
     assert listed(cluster) == ["slow n1: apply 1ms"]
     assert json.loads(node.faults_path.read_text())["unsent"] == []
+    assert [path.name for path in node.directory.glob("*.json")] == ["agent.json"]
