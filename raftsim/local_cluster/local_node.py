@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import closing, suppress
 from http.client import HTTPException, HTTPMessage, IncompleteRead
 from pathlib import Path
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, Protocol
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
 from raftsim.agent.server_files import FAULTS, NODE_ID
@@ -63,6 +63,15 @@ _RAFT_FILES: Final = (
 )
 
 
+class ChildProcess(Protocol):
+    """The part of `Popen` that a node uses."""
+
+    pid: int
+
+    def poll(self) -> int | None: ...
+    def wait(self) -> int: ...
+
+
 class ClusterNode:
     """A node's files and process. A `tied` node exits whenever the process that started it exits, for any reason."""
 
@@ -73,7 +82,7 @@ class ClusterNode:
         self.directory = directory
         self.starts_new_cluster = False  # if so, no member can be dialing it, and its next launch needn't wait for one
         self._tied = tied
-        self._child: subprocess.Popen[bytes] | None = None
+        self._child: ChildProcess | None = None
         self._ready = -1
         self._log_start = 0  # the log offset where the output of `_child` starts
 
@@ -243,7 +252,7 @@ class ClusterNode:
             with log_path.open("ab") as log:
                 self._log_start = log.tell()
                 system.fcntl.flock(log, system.fcntl.LOCK_SH)  # See `await_orphan`.
-                self._child = start_agent(arguments, log.fileno(), child_fd)
+                self._child = self._start_agent(arguments, log.fileno(), child_fd)
                 write_atomically(self.directory / "pid", f"{ProcessId.of(self._child.pid)}\n")
                 system.fcntl.flock(log, system.fcntl.LOCK_UN)
         except OSError:
@@ -252,6 +261,9 @@ class ClusterNode:
         finally:
             os.close(child_fd)
         self._ready = ready
+
+    def _start_agent(self, arguments: list[str], log_fd: int, ready_fd: int) -> ChildProcess:
+        return start_agent(arguments, log_fd, ready_fd)
 
     def await_orphan(self) -> None:
         """Wait for a server whose launcher was killed before it wrote the PID file. Raises ClusterError or OSError.
