@@ -6,7 +6,7 @@ from typing import Final
 from raftsim.base.derived_files import FileKind, json_start
 
 DATA_INDENT: Final = 1
-REPORT_DATA: Final = FileKind("report data", json_start("report|sweep", indent=DATA_INDENT))
+REPORT_DATA: Final = FileKind("report data", json_start("report|sweep|comparison", indent=DATA_INDENT))
 REPORT_PAGE: Final = FileKind("report", "<!doctype html>\n<html .*?\N{MIDDLE DOT} raftsim</title>".encode())
 
 

@@ -4,9 +4,17 @@ from collections.abc import Iterator
 from typing import Final
 
 from raftsim.base.phrases import counted, plain_duration
-from raftsim.report.sweep_result import NO_LEADER, P99_SEEDS, WRITE_STALL, FigureDistribution
+from raftsim.report.sweep_result import COMMIT_LATENCY, FAILURES, NO_LEADER, P99_SEEDS, WRITE_STALL, FigureDistribution
 
-TITLES: Final = {NO_LEADER: "Time without a leader", WRITE_STALL: "Longest write stall"}
+TITLES: Final = {
+    NO_LEADER: "Time without a leader",
+    WRITE_STALL: "Longest write stall",
+    COMMIT_LATENCY: "Median commit latency",
+    FAILURES: "Failures",
+}
+TOO_FEW_FOR_P99: Final = f"A 99th percentile needs at least {P99_SEEDS} seeds."
+UNFINISHED: Final = "Unfinished runs, which didn't recover, ended early, or were vacuous, count as the slowest."
+ROUGH_P99: Final = "There are too few seeds to put an upper limit on the 99th percentile, so it could be far higher."
 
 
 def statistics(figure: FigureDistribution) -> dict[str, str | None]:
@@ -22,19 +30,34 @@ def statistics(figure: FigureDistribution) -> dict[str, str | None]:
     }
 
 
+def has_rough_p99(figure: FigureDistribution) -> bool:
+    """Return whether the 99th percentile looks like a measurement, but has no upper confidence limit."""
+    interval = figure["p99_interval"]
+    return interval is not None and interval["to_s"] is None and "p99_s" not in figure["lower_bounds"]
+
+
 def caveats(figure: FigureDistribution) -> Iterator[str]:
     """Yield a sentence for each limitation of the sample."""
     if figure["p99_s"] is None:
-        yield f"A 99th percentile needs at least {P99_SEEDS} seeds."
-    if figure["unmeasured"]:
-        yield f"Not measured in {counted(figure['unmeasured'], 'other seed')}."
+        yield TOO_FEW_FOR_P99
+    if has_rough_p99(figure):
+        yield ROUGH_P99
+    if omitted := omitted_seeds(figure):
+        yield f"Not measured in {counted(omitted, 'other seed')}."
     if figure["not_passed"]:
-        yield f"Includes {counted(figure['not_passed'], 'seed')} that didn't pass and may have ended early."
+        yield f"Includes {counted(figure['not_passed'], 'seed')} that didn't pass."
+    if figure["unfinished"]:
+        yield UNFINISHED
+
+
+def omitted_seeds(figure: FigureDistribution) -> int:
+    """Return the number of runs that finished without anything to measure, such as a write."""
+    return figure["measured"] + figure["unmeasured"] - figure["runs"]
 
 
 def replays(figure: FigureDistribution) -> Iterator[tuple[str, str]]:
     """Yield each command that's worth running, after its introduction."""
     if figure["worst_s"]:
         yield "Replay the worst", figure["replay"]
-    if figure["ongoing_replay"] is not None:
-        yield f"Ongoing at the end of {counted(figure['ongoing'], 'run')}, such as", figure["ongoing_replay"]
+    if figure["unfinished_replay"] is not None:
+        yield f"Unfinished in {counted(figure['unfinished'], 'run')}, such as", figure["unfinished_replay"]

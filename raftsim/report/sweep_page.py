@@ -1,16 +1,16 @@
 """Render a sweep's HTML report, with its distinct failures, the distributions of its figures, and its rare events."""
 
-from collections.abc import Mapping
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import Final, Literal
 from urllib.parse import quote
 
 from raftsim.base.phrases import counted
-from raftsim.report import distribution_section, widgets
-from raftsim.report.html import Html, tag
+from raftsim.report import breakdown_section, distribution_section, widgets
+from raftsim.report.html import Child, Html, tag
 from raftsim.report.html_document import html_document, kind, sign
-from raftsim.report.sweep_result import SweepFailure, SweepResult
+from raftsim.report.sweep_result import ComparisonResult, SweepFailure, SweepResult
 
-# Maps a sweep verdict to the equivalent run verdict and its label.
+# Maps a sweep verdict to the equivalent run verdict and its label, worst first.
 VERDICTS: Final = {"failed": ("violated", "FAIL"), "vacuous": ("vacuous", "VACUOUS")}
 
 
@@ -20,46 +20,73 @@ def index(sweep: SweepResult, reports: Mapping[int, str], labels: Mapping[str, s
     `sweep` is the output of `raftsim sweep -json`, `reports` maps seeds to report files, and `labels` maps the names of
     rare events to their display text.
     """
-    failures = sweep["failures"]  # sorted worst first
-    verdict, label = _verdict(sweep)
+    failures = [_failure(failure, reports.get(failure["first_seed"])) for failure in sweep["failures"]]
+    figures = distribution_section.render(sweep["figures"])
+    caveat = tag("p", sweep["caveat"]) if sweep.get("caveat") else None
+    return _page([sweep], _failure_section(failures), figures, caveat, *_vary_sections(sweep), _coverage(sweep, labels))
+
+
+def comparison_index(result: ComparisonResult) -> str:
+    """Render the report of a sweep that compared the values in `-set`."""
+    designs, comparison = result["designs"], result["comparison"]
+    shared = [setting for setting in designs[0]["set"] if setting.partition("=")[0] not in comparison["keys"]]
+    return _page(
+        designs,
+        breakdown_section.render(comparison, result["subject"], shared),
+        _failure_section([_failure(failure, None) for design in designs for failure in design["failures"]]),
+        *(section for design in designs for section in _vary_sections(design)),
+    )
+
+
+def _page(sweeps: Sequence[SweepResult], *sections: Child) -> str:
+    subject = sweeps[0]["subject"]
+    verdict, label = _verdict(sweeps)
     head = tag(
         "header",
         tag(
             "h1",
             tag("span", sign(verdict), class_="sign", aria_hidden="true"),
             tag("span", label, class_="word"),
-            f" {sweep['subject']}",
+            f" {subject}",
         ),
-        tag("p", _counts(sweep)),
+        tag("p", _counts(sweeps)),
         class_=f"verdict {kind(verdict)}",
     )
-    rows = [_failure(failure, reports.get(failure["first_seed"])) for failure in failures]
-    failure_section = tag("section", tag("h2", "Failures"), tag("ol", *rows, class_="failures")) if rows else None
-    body = tag("main", head, failure_section, distribution_section.render(sweep["figures"]), _coverage(sweep, labels))
-    return html_document(f"{label} {sweep['subject']}", verdict, body)
+    return html_document(f"{label} {subject}", verdict, tag("main", head, *sections))
 
 
-def _verdict(sweep: SweepResult) -> tuple[str, str]:
-    """Return the style and label for the sweep's overall result."""
-    if sweep["failures"]:
-        return VERDICTS[sweep["failures"][0]["verdict"]]
-    if _unfinished(sweep):
+def _failure_section(failures: Sequence[Html]) -> Html | None:
+    return tag("section", tag("h2", "Failures"), tag("ol", *failures, class_="failures")) if failures else None
+
+
+def _vary_sections(sweep: SweepResult) -> list[Html]:
+    return [breakdown_section.render(breakdown, sweep["subject"], sweep["set"]) for breakdown in sweep.get("vary", ())]
+
+
+def _verdict(sweeps: Sequence[SweepResult]) -> tuple[str, str]:
+    """Return the style and label for the overall result."""
+    found = {failure["verdict"] for sweep in sweeps for failure in sweep["failures"]}
+    if worst := next((verdict for verdict in VERDICTS if verdict in found), None):
+        return VERDICTS[worst]
+    if any(map(_unfinished, sweeps)):
         return "stopped", "STOPPED"
-    if not sweep["passed"]:
+    if not any(sweep["passed"] for sweep in sweeps):
         return "vacuous", "BLOCKED"
     return "pass", "PASS"
 
 
-def _counts(sweep: SweepResult) -> str:
-    unfinished = _unfinished(sweep)
+def _counts(sweeps: Sequence[SweepResult]) -> str:
+    def total(key: Literal["passed", "done", "failed", "vacuous", "blocked"]) -> int:
+        return sum(sweep.get(key, 0) for sweep in sweeps)
+
     counts = [
-        f"{sweep['passed']:,} of {counted(sweep['done'], 'seed')} passed",
-        f"{sweep['failed']:,} failed",
-        f"{sweep['vacuous']:,} vacuous",
+        f"{total('passed'):,} of {counted(total('done'), 'run' if len(sweeps) > 1 else 'seed')} passed",
+        f"{total('failed'):,} failed",
+        f"{total('vacuous'):,} vacuous",
     ]
-    if sweep.get("blocked"):
-        counts.append(f"{sweep['blocked']:,} unavoidably blocked")
-    if unfinished:
+    if blocked := total("blocked"):
+        counts.append(f"{blocked:,} unavoidably blocked")
+    if unfinished := sum(map(_unfinished, sweeps)):
         counts.append(f"{unfinished:,} not run")
     return ", ".join(counts) + "."
 

@@ -4,7 +4,9 @@ from typing import Final, TypedDict
 
 NO_LEADER: Final = "no_leader"
 WRITE_STALL: Final = "write_stall"
-FIGURES: Final = (NO_LEADER, WRITE_STALL)
+COMMIT_LATENCY: Final = "commit_latency"
+FIGURES: Final = (NO_LEADER, WRITE_STALL, COMMIT_LATENCY)
+FAILURES: Final = "failures"  # the runs that didn't pass, which are compared like a figure
 P99_SEEDS: Final = 100  # with fewer seeds, the 99th percentile would only repeat the worst case
 
 
@@ -35,21 +37,62 @@ class Bin(TypedDict):
     seeds: int
 
 
+class Interval(TypedDict):
+    """A 95% confidence interval. `to_s` is None if too few runs finished to give an upper limit."""
+
+    from_s: float
+    to_s: float | None
+
+
 class FigureDistribution(TypedDict):
-    """A figure across the seeds that have it. docs/how-to/sweep-and-shrink.md describes the keys."""
+    """A figure across the seeds that have it. docs/reference/sweep-results.md describes the keys."""
 
     measured: int
     unmeasured: int
     not_passed: int
     median_s: float
+    median_interval: Interval
     p99_s: float | None
+    p99_interval: Interval | None
     worst_s: float
     lower_bounds: list[str]
     worst_seed: int
     replay: str
     ongoing: int
     ongoing_replay: str | None
+    runs: int
+    unfinished: int
+    unfinished_replay: str | None
     histogram: list[Bin]
+    percentiles_s: list[float | None]
+
+
+class Row(TypedDict):
+    """The runs with one combination of values."""
+
+    values: list[str]  # one for each of the breakdown's keys
+    seeds: int
+    not_passed: int
+    figures: dict[str, FigureDistribution | None]
+
+
+class Difference(TypedDict):
+    """A test of whether two rows differ in a figure. `better` is None if they can't be told apart."""
+
+    figure: str
+    rows: list[int]  # two indexes
+    p_value: float
+    better: int | None
+
+
+class Breakdown(TypedDict):
+    """A comparison of the runs by the values of `keys`. It's `paired` if every row ran the same seeds."""
+
+    keys: list[str]
+    paired: bool
+    rows: list[Row]
+    differences: list[Difference]
+    caveat: str
 
 
 class SweepResult(TypedDict):
@@ -64,10 +107,24 @@ class SweepResult(TypedDict):
     blocked_seeds: list[int]
     failures: list[SweepFailure]  # worst first
     figures: dict[str, FigureDistribution | None]
+    caveat: str  # why the figures may not mean what the user thinks, or ""
+    set: list[str]  # the values of -set
+    vary: list[Breakdown]  # one for each name in the scenario's `vary`
     seen: dict[str, EventCoverage]
     never_seen: list[str]
     missed: list[str]  # the events in `never_seen` that the subject could have caused
     events: int
     virtual_s: float
     work_s: float
+    wall_s: float
+
+
+class ComparisonResult(TypedDict):
+    """The result of a sweep with several values in -set. Each of `designs` is the sweep of one row of `comparison`."""
+
+    schema: str
+    subject: str
+    seeds: list[int]
+    comparison: Breakdown
+    designs: list[SweepResult]
     wall_s: float

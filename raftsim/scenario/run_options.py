@@ -1,5 +1,7 @@
 """Options that apply to every run in a command, such as the seed, and the command line that replays a run."""
 
+import shlex
+from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf
 from random import SystemRandom
@@ -50,3 +52,9 @@ class RunOptions:
 def mutant_flag(id: str) -> str:
     """Return the command-line flag that injects the mutant, or "" if `id` is empty."""
     return f" -mutant={id}" if id else ""
+
+
+def override_flags(machine: str, settings: Iterable[str] = ()) -> str:
+    """Return the command-line flags that select a custom state machine and apply `settings`, each after a space."""
+    flags = [f" -machine={shlex.quote(machine)}"] if machine else []
+    return "".join([*flags, *(f" -set={shlex.quote(setting)}" for setting in settings)])

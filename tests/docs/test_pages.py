@@ -30,6 +30,7 @@ NOTHING_TO_RUN = {
     "reference/repairs.md",
     "reference/scenarios.md",
     "reference/startup.md",
+    "reference/sweep-results.md",
     "reference/test-fixtures.md",
     "benchmarks.md",
 }

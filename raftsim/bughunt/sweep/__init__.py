@@ -3,6 +3,8 @@
 - `subjects.py`: what a sweep can run
 - `possible_events.py`: the rare events that a scenario could cause
 - `sweep_job.py`: runs one sweep
+- `comparison_job.py`: runs one sweep for each combination of the values in `-set`
+- `breakdown.py`: compares the runs by those values, or by the values from `vary`
 - `sweep_report.py`: writes a sweep's HTML reports
 - `process_pool.py`: runs the seeds in parallel
 - `named_executors.py`: Dask and custom executors

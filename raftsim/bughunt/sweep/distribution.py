@@ -2,18 +2,22 @@
 
 Values are counted by their first three significant digits, so memory doesn't grow with the number of seeds, and the
 order of the seeds doesn't matter. The worst value is exact.
+
+A run is unfinished if it ended during the outage or the stall, or was cut short. Its true value is unknown, so it ranks
+above every finished run. Otherwise, a design that fails early would look fast.
 """
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
-from itertools import accumulate, count, pairwise
-from math import floor, inf, log10
+from itertools import accumulate, count, islice, pairwise
+from math import ceil, floor, inf, log10
 from typing import Any, Final
 
 from raftsim.bughunt.sweep.seed_result import Figure
-from raftsim.report.sweep_result import P99_SEEDS, Bin, FigureDistribution
+from raftsim.report.inference import percentile_ranks
+from raftsim.report.sweep_result import P99_SEEDS, Bin, FigureDistribution, Interval
 
 _BINS: Final = 12  # the most bins of equal width
 _LINEAR_RATIO: Final = 20  # a distribution that spans a greater ratio gets bins of growing width
@@ -22,58 +26,79 @@ _LINEAR_RATIO: Final = 20  # a distribution that spans a greater ratio gets bins
 @dataclass(slots=True)
 class Distribution:
     counts: Counter[float] = field(default_factory=Counter)  # rounded value -> number of seeds
+    unfinished: Counter[float] = field(default_factory=Counter)  # the part of `counts` that could have grown
+    unknown: int = 0  # runs that were cut short before they had a value
     worst_s: float = 0.0
     worst_seed: int | None = None
     not_passed: int = 0
     ongoing: int = 0
     first_ongoing_seed: int | None = None
-    least_ongoing_s: float | None = None
+    first_unfinished_seed: int | None = None
 
-    def add(self, seed: int, figure: Figure, *, passed: bool) -> None:
-        value_s = _rounded(figure.seconds)
-        self.counts[value_s] += 1
-        self.not_passed += not passed
-        if self.worst_seed is None or (figure.seconds, -seed) > (self.worst_s, -self.worst_seed):
-            self.worst_s, self.worst_seed = figure.seconds, seed
-        if figure.ongoing:
-            self.ongoing += 1
-            if self.first_ongoing_seed is None or seed < self.first_ongoing_seed:
-                self.first_ongoing_seed = seed
-            if self.least_ongoing_s is None or value_s < self.least_ongoing_s:
-                self.least_ongoing_s = value_s
+    def add(self, seed: int, figure: Figure | None, *, passed: bool, cut_short: bool = False) -> None:
+        if figure is None:
+            self.unknown += cut_short
+        else:
+            value_s = _rounded(figure.seconds)
+            self.counts[value_s] += 1
+            self.not_passed += not passed
+            if self.worst_seed is None or (figure.seconds, -seed) > (self.worst_s, -self.worst_seed):
+                self.worst_s, self.worst_seed = figure.seconds, seed
+            if figure.ongoing:
+                self.ongoing += 1
+                self.first_ongoing_seed = _lowest(self.first_ongoing_seed, seed)
+            if figure.ongoing or cut_short:
+                self.unfinished[value_s] += 1
+        if cut_short or (figure is not None and figure.ongoing):
+            self.first_unfinished_seed = _lowest(self.first_unfinished_seed, seed)
+
+    def costs(self) -> Counter[float]:
+        """Return the number of seeds with each value, where an unfinished run's value is infinite."""
+        return self.counts - self.unfinished + Counter({inf: self.unfinished.total() + self.unknown})
 
     def summary(self, seeds: int, replay: Callable[[int], str]) -> FigureDistribution | None:
         """Return the statistics for a sweep that ran this many seeds, or None if no seed had the figure."""
         if self.worst_seed is None:
             return None
-        measured = self.counts.total()
-        median_s = self._percentile(50)
-        p99_s = self._percentile(99) if measured >= P99_SEEDS else None
-        # An ongoing value would have grown, which could raise any statistic that it doesn't already exceed.
-        statistics = {"median_s": median_s, "p99_s": p99_s, "worst_s": _rounded(self.worst_s)}
-        least_s = self.least_ongoing_s
-        bounds = [key for key, value in statistics.items() if not (value is None or least_s is None or least_s > value)]
+        costs = self.costs()
+        runs = costs.total()
+        cost_at = _by_rank(costs)
+        observed_at = _by_rank(self.counts + Counter({0.0: self.unknown}))
+
+        def finished(rank: int) -> float | None:
+            return None if rank > runs or cost_at(rank) == inf else min(cost_at(rank), self.worst_s)
+
+        def at_least(rank: int) -> float:
+            value_s = finished(rank)
+            return min(observed_at(rank), self.worst_s) if value_s is None else value_s
+
+        def interval(percent: int) -> Interval:
+            low, high = percentile_ranks(runs, percent / 100)
+            return {"from_s": min(observed_at(low), self.worst_s) if low else 0.0, "to_s": finished(high)}
+
+        ranks = {percent: ceil(percent * runs / 100) for percent in range(1, 101)}
+        has_p99 = runs >= P99_SEEDS
+        statistics = {"median_s": 50, **({"p99_s": 99} if has_p99 else {}), "worst_s": 100}
         return {
-            "measured": measured,
-            "unmeasured": seeds - measured,
+            "measured": self.counts.total(),
+            "unmeasured": seeds - self.counts.total(),
             "not_passed": self.not_passed,
-            "median_s": min(median_s, self.worst_s),
-            "p99_s": None if p99_s is None else min(p99_s, self.worst_s),
+            "median_s": at_least(ranks[50]),
+            "median_interval": interval(50),
+            "p99_s": at_least(ranks[99]) if has_p99 else None,
+            "p99_interval": interval(99) if has_p99 else None,
             "worst_s": self.worst_s,
-            "lower_bounds": bounds,
+            "lower_bounds": [key for key, percent in statistics.items() if finished(ranks[percent]) is None],
             "worst_seed": self.worst_seed,
             "replay": replay(self.worst_seed),
             "ongoing": self.ongoing,
             "ongoing_replay": None if self.first_ongoing_seed is None else replay(self.first_ongoing_seed),
+            "runs": runs,
+            "unfinished": costs[inf],
+            "unfinished_replay": None if self.first_unfinished_seed is None else replay(self.first_unfinished_seed),
             "histogram": self._histogram(),
+            "percentiles_s": [finished(rank) for rank in ranks.values()],
         }
-
-    def _percentile(self, percent: int) -> float:
-        """Return the smallest value that this percentage of the seeds doesn't exceed."""
-        values = sorted(self.counts)
-        totals = accumulate(self.counts[value] for value in values)
-        needed = percent * self.counts.total()
-        return next(value for value, total in zip(values, totals, strict=True) if 100 * total >= needed)
 
     def _histogram(self) -> list[Bin]:
         """Count the seeds between round numbers. Zero has a separate bin, because it means that nothing happened."""
@@ -96,23 +121,55 @@ class Distribution:
             "counts": sorted(self.counts.items()),
             "worst": [self.worst_s, self.worst_seed],
             "not_passed": self.not_passed,
-            "ongoing": [self.ongoing, self.first_ongoing_seed, self.least_ongoing_s],
+            "ongoing": [self.ongoing, self.first_ongoing_seed],
+            "unfinished": [sorted(self.unfinished.items()), self.unknown, self.first_unfinished_seed],
         }
 
     @staticmethod
     def from_plain(plain: dict[str, Any]) -> Distribution:
         """Raises KeyError, TypeError, or ValueError if the data is invalid."""
-        counts = Counter({float(value_s): int(seeds) for value_s, seeds in plain["counts"]})
-        if not counts or not all(0 <= value_s < inf and seeds > 0 for value_s, seeds in counts.items()):
-            raise ValueError("invalid counts")
+        counts = _read_counts(plain["counts"])
         worst_s, worst_seed = plain["worst"]
-        distribution = Distribution(counts, float(worst_s), int(worst_seed), int(plain["not_passed"]))
-        ongoing, first_seed, least_s = plain["ongoing"]
-        if ongoing:
-            distribution.ongoing = int(ongoing)
-            distribution.first_ongoing_seed = int(first_seed)
-            distribution.least_ongoing_s = float(least_s)
-        return distribution
+        ongoing, first_ongoing_seed, *least_ongoing_s = plain["ongoing"]
+        unfinished, unknown, first_unfinished_seed = plain.get("unfinished", [[], 0, first_ongoing_seed])
+        if least_ongoing_s and ongoing:  # An earlier release only saved the lowest of these values.
+            candidates = (value_s for value_s in sorted(counts.elements()) if value_s >= least_ongoing_s[0])
+            unfinished = Counter(islice(candidates, ongoing)).items()
+        if bool(counts) != (worst_seed is not None) or not _read_counts(unfinished) <= counts or unknown < 0:
+            raise ValueError("inconsistent counts")
+        return Distribution(
+            counts,
+            _read_counts(unfinished),
+            int(unknown),
+            float(worst_s),
+            _read_seed(worst_seed),
+            int(plain["not_passed"]),
+            int(ongoing),
+            _read_seed(first_ongoing_seed),
+            _read_seed(first_unfinished_seed),
+        )
+
+
+def _read_counts(pairs: Iterable[Any]) -> Counter[float]:
+    counts = Counter({float(value_s): int(seeds) for value_s, seeds in pairs})
+    if not all(0 <= value_s < inf and seeds > 0 for value_s, seeds in counts.items()):
+        raise ValueError("invalid counts")
+    return counts
+
+
+def _read_seed(seed: Any) -> int | None:
+    return None if seed is None else int(seed)
+
+
+def _lowest(seed: int | None, other: int) -> int:
+    return other if seed is None else min(seed, other)
+
+
+def _by_rank(counts: Counter[float]) -> Callable[[int], float]:
+    """Return a function that finds the value with a rank, where the lowest value has rank 1."""
+    values = sorted(counts)
+    totals = list(accumulate(counts[value] for value in values))
+    return lambda rank: values[bisect_left(totals, rank)]
 
 
 def _rounded(seconds: float) -> float:

@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -29,13 +29,16 @@ class BadState(Exception):
 
 
 class SweepDirectory:
-    """The directory that holds the files for a sweep of `subject` over `seeds`. Its methods can raise OSError."""
+    """The directory that holds the files for a sweep of `subject` over `seeds`. Its methods can raise OSError.
 
-    def __init__(self, path: Path, subject: Subject, seeds: range) -> None:
+    If the sweep is part of a comparison, `compared` has the settings of all its designs.
+    """
+
+    def __init__(self, path: Path, subject: Subject, seeds: range, compared: Sequence[Sequence[str]] = ()) -> None:
         self.path = path
         self._seeds = seeds
         identity = {"version": __version__, "seeds": [seeds.start, seeds.stop - 1], **subject.identity()}
-        self._identity: dict[str, Any] = identity
+        self._identity: dict[str, Any] = identity | ({"set": list(map(list, compared))} if compared else {})
 
     def endangered_files(self, paths: Iterable[Path], *, keeps_results: bool) -> Iterator[tuple[Path, FileKind]]:
         """Yield the state files and the `paths` that the sweep could write, each with the kind that it would write."""

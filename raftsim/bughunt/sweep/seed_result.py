@@ -3,6 +3,7 @@
 import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
+from math import inf
 from typing import Any, Final
 
 PASS: Final = "pass"
@@ -51,11 +52,21 @@ class Result:
     wall_s: float = 0.0
     problem: str | None = None  # `text` without the cluster state, if it has one; not part of the JSON
     figures: Mapping[str, Figure | None] = field(default_factory=dict, kw_only=True)  # None if it wasn't measured
+    cut_short: bool = field(default=False, kw_only=True)  # whether the figures may miss what the scenario measures
+    caveat: str = field(default="", kw_only=True)  # why the figures may not mean what the user thinks
+    varied: Mapping[str, str] = field(default_factory=dict, kw_only=True)  # the group of each value from `vary`
 
     @property
     def signature(self) -> str:
         """The failed check and its message, without the details that vary between seeds with the same bug."""
         return signature(self.failed_check, self.text if self.problem is None else self.problem)
+
+    def cost_s(self, name: str) -> float | None:
+        """Return a figure for ranking the run. It's infinite if the run is unfinished, and None if it doesn't apply."""
+        figure = self.figures.get(name)
+        if self.cut_short or (figure is not None and figure.ongoing):
+            return inf
+        return None if figure is None else figure.seconds
 
     def plain(self) -> dict[str, Any]:
         """Return the result as JSON data."""

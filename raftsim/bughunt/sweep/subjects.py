@@ -1,8 +1,7 @@
 """What a sweep can run: the swarm or a scenario. Subjects are plain data, because they're sent to other processes."""
 
-import shlex
 import traceback
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from time import perf_counter
@@ -18,16 +17,18 @@ from raftsim.bughunt.swarm.coverage import SCENARIO_FACTS, Coverage
 from raftsim.bughunt.swarm.swarm_run import STORM_S
 from raftsim.bughunt.sweep.possible_events import possible_events
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, VACUOUS, Figure, Result
-from raftsim.report.sweep_result import NO_LEADER, WRITE_STALL
-from raftsim.scenario.language.load import PROGRAM, parse
+from raftsim.report.sweep_result import COMMIT_LATENCY, FIGURES, NO_LEADER, WRITE_STALL
+from raftsim.scenario.language.load import PROGRAM, parse, vary_choices
+from raftsim.scenario.language.vary import Choice, draw_values
 from raftsim.scenario.library import shell_quote
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.run_options import mutant_flag
+from raftsim.scenario.run_options import mutant_flag, override_flags
 from raftsim.scenario.steps import run_report as reports
 from raftsim.trace.timeline.figures import Figures
 
 SWARM: Final = "swarm"
 EXCEPTION: Final = "exception"
+MAX_DESIGNS: Final = 32  # the most combinations of values that one sweep compares
 _VERDICTS: Final = {reports.PASS: PASS, reports.VIOLATED: FAILED}  # any other verdict is treated as vacuous
 
 
@@ -128,18 +129,13 @@ class Swarm:
 
     @property
     def _flags(self) -> str:
-        flags = mutant_flag(self.mutant) + machine_flag(self.machine)
+        flags = mutant_flag(self.mutant) + override_flags(self.machine)
         if self.saved is not None:
             return flags
         is_default = self.tier == PROTOCOL and not (self.mutant and CATALOGUE[self.mutant].tier != PROTOCOL)
         tier = "" if is_default else f" -tier={self.tier}"
         storm = "" if self.storm_s == swarm_of(self.tier).STORM_S else f" -storm={self.storm_s:g}s"
         return tier + storm + flags
-
-
-def machine_flag(name: str) -> str:
-    """Return the command-line flag that selects a custom state machine, or an empty string if `name` is empty."""
-    return f" -machine={shlex.quote(name)}" if name else ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,6 +146,8 @@ class ScenarioSubject:
     text: str
     mutant: str = ""
     tier: Tier | None = None  # the value of -tier, which has already been applied to `text`
+    machine: str = ""  # likewise for -machine
+    settings: tuple[str, ...] = ()  # and for -set
     facts: ClassVar[Sequence[str]] = SCENARIO_FACTS
 
     @property
@@ -160,10 +158,23 @@ class ScenarioSubject:
     def possible_facts(self) -> Collection[str]:
         return possible_events(_parsed(self.text, self.file))
 
+    @property
+    def choices(self) -> Mapping[str, Choice]:
+        """The entries in the scenario's `vary` section."""
+        return _choices(self.text, self.file)
+
     def identity(self) -> dict[str, Any]:
         return {"subject": self.file, "text": self.text, "mutant": self.mutant}
 
     def run(self, seed: int) -> Result:
+        try:
+            result = self._execute(seed)
+        except Exception as error:  # noqa: BLE001 - an exception that escapes a run is a failure
+            result = replace(_exception_result(seed, error), figures=dict.fromkeys(FIGURES), cut_short=True)
+        values = draw_values(self.choices, seed)
+        return replace(result, varied={name: choice.group_of(values[name]) for name, choice in self.choices.items()})
+
+    def _execute(self, seed: int) -> Result:
         coverage = Coverage()
         scenario = _parsed(self.text, self.file)
         report = mutant_runner(self.mutant)(scenario, seed, lambda _: None, [coverage.observe])
@@ -181,6 +192,8 @@ class ScenarioSubject:
             virtual_s=report.virtual_s or 0.0,
             digest=report.digest or "",
             figures=_figures(report.figures),
+            caveat=report.caveat,
+            cut_short=not report.ran_all_steps or report.verdict not in _VERDICTS or report.figures.outages is None,
         )
 
     def replay(self, seed: int) -> str:
@@ -193,18 +206,18 @@ class ScenarioSubject:
 
     @property
     def flags(self) -> str:
-        return tier_flag(self.tier) + mutant_flag(self.mutant)
+        return tier_flag(self.tier) + mutant_flag(self.mutant) + override_flags(self.machine, self.settings)
 
 
 def _figures(figures: Figures) -> dict[str, Figure | None]:
     """Return the figures that a sweep summarizes, rounded as `raftsim run -json` rounds them."""
     plain = figures.plain()
-    outages, stall = plain["outages"], plain["write_stall"]
+    outages, stall, latency_s = plain["outages"], plain["write_stall"], plain["commit_latency_s"]
+    is_down = not all(each["ended"] for each in outages or ())
     return {
-        NO_LEADER: None
-        if outages is None
-        else Figure(plain["no_leader_s"], not all(each["ended"] for each in outages)),
-        WRITE_STALL: None if stall is None else Figure(stall["length_s"], not stall["ended"]),
+        NO_LEADER: None if outages is None else Figure(plain["no_leader_s"], is_down),
+        WRITE_STALL: None if stall is None else Figure(stall["length_s"], is_down or not stall["ended"]),
+        COMMIT_LATENCY: None if latency_s is None else Figure(latency_s),
     }
 
 
@@ -227,6 +240,11 @@ def _exception_result(seed: int, error: Exception) -> Result:
     return Result(seed, FAILED, EXCEPTION, f"{type(error).__name__}: {error} ({frame.name}, line {frame.lineno})")
 
 
-@lru_cache(maxsize=4)
+@lru_cache(maxsize=MAX_DESIGNS)
 def _parsed(text: str, file: str) -> Scenario:
     return parse(text, file)
+
+
+@lru_cache(maxsize=MAX_DESIGNS)
+def _choices(text: str, file: str) -> dict[str, Choice]:
+    return vary_choices(_parsed(text, file))

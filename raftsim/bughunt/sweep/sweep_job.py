@@ -54,7 +54,7 @@ class SweepJob:
         """Run the remaining seeds, and call `on_result` after each one. Raises BrokenExecutor."""
 
         def handle_result(result: Result) -> None:
-            self._add(result)
+            self.add(result)
             on_result()
             if time.monotonic() - self._saved_at > SAVE_EVERY_S:
                 self.save()
@@ -85,7 +85,8 @@ class SweepJob:
     def seeds_per_s(self) -> float:
         return (len(self.tally.done) - self._resumed_seeds) / max(self.elapsed_s, 0.001)
 
-    def _add(self, result: Result) -> None:
+    def add(self, result: Result) -> None:
+        """Count a result, and save it if `keep` selects it."""
         self.tally.add(result)
         self.single_result = result if len(self.seeds) == 1 else None
         if self._keep == "all" or (self._keep == "failures" and result.verdict != PASS):

@@ -1,14 +1,15 @@
 """Formats the result of a sweep as JSON or JUnit XML."""
 
+from collections.abc import Sequence
 from typing import Final
 
 from raftsim.bughunt.agent_swarm import excuses
 from raftsim.bughunt.swarm import coverage
-from raftsim.bughunt.sweep.distribution import Distribution
+from raftsim.bughunt.sweep.breakdown import by_vary, summaries
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, VACUOUS
-from raftsim.bughunt.sweep.subjects import Subject
+from raftsim.bughunt.sweep.subjects import ScenarioSubject, Subject
 from raftsim.bughunt.sweep.tally import Tally
-from raftsim.report.sweep_result import FIGURES, FigureDistribution, SweepResult
+from raftsim.report.sweep_result import SweepResult
 from raftsim.scenario.junit_xml import ERROR, FAILURE, SKIPPED, Case, document
 
 SCHEMA: Final = "raftsim.sweep/1"
@@ -39,7 +40,10 @@ def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> SweepR
             }
             for name, group in tally.ordered()
         ],
-        "figures": figures(subject, tally),
+        "figures": summaries(subject, tally.figures, len(tally.done)),
+        "caveat": tally.caveat,
+        "set": _settings(subject),
+        "vary": by_vary(subject, tally),
         "seen": {fact: {"seeds": count, "first_seed": first} for fact, (count, first) in sorted(tally.seen.items())},
         "never_seen": [fact for fact in subject.facts if fact not in tally.seen],
         "missed": missed(subject, tally),
@@ -50,12 +54,20 @@ def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> SweepR
     }
 
 
-def junit(subject: Subject, tally: Tally, wall_s: float, *, workers_failed: bool = False) -> str:
-    """Return JUnit XML with one test case per seed. A vacuous run is an error, and a blocked run is skipped."""
+def junit(sweeps: Sequence[tuple[Subject, Tally]], wall_s: float, *, workers_failed: bool = False) -> str:
+    """Return JUnit XML with one test case per run. A vacuous run is an error, and a blocked run is skipped."""
+    name = sweeps[0][0].name
+    cases = [case for subject, tally in sweeps for case in _cases(subject, tally)]
+    if workers_failed:  # Otherwise, a CI server would show an incomplete sweep as passed.
+        cases.append(Case(name, "remaining seeds", ERROR, "workers", "the workers failed"))
+    return document(f"raftsim sweep {name}", cases, wall_s)
+
+
+def _cases(subject: Subject, tally: Tally) -> list[Case]:
     group_of = {seed: (name, group) for name, group in tally.groups.items() for seed in group.seeds}
     cases = []
     for seed in sorted(tally.done):
-        case = Case(subject.name, f"seed {seed}")
+        case = Case(subject.name, ", ".join([*_settings(subject), f"seed {seed}"]))
         if seed in group_of:
             name, group = group_of[seed]
             kind = {FAILED: FAILURE, BLOCKED: SKIPPED}.get(group.verdict, ERROR)
@@ -66,14 +78,11 @@ def junit(subject: Subject, tally: Tally, wall_s: float, *, workers_failed: bool
                 text=f"{group.text}\nReplay: {subject.replay(seed)}",
             )
         cases.append(case)
-    if workers_failed:  # Otherwise, a CI server would show an incomplete sweep as passed.
-        cases.append(Case(subject.name, "remaining seeds", ERROR, "workers", "the workers failed"))
-    return document(f"raftsim sweep {subject.name}", cases, wall_s)
+    return cases
 
 
-def figures(subject: Subject, tally: Tally) -> dict[str, FigureDistribution | None]:
-    """Return the distribution of each figure, or None if no seed measured it."""
-    return {name: tally.figures.get(name, Distribution()).summary(len(tally.done), subject.replay) for name in FIGURES}
+def _settings(subject: Subject) -> list[str]:
+    return list(subject.settings) if isinstance(subject, ScenarioSubject) else []
 
 
 def missed(subject: Subject, tally: Tally) -> list[str]:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from math import inf
 from typing import Any, Final
 
 from raftsim.bughunt.sweep.distribution import Distribution
@@ -27,8 +28,43 @@ class Group:
 
 
 @dataclass(slots=True)
+class Sample:
+    """The figures of some of a sweep's runs."""
+
+    seeds: int = 0
+    not_passed: int = 0
+    figures: dict[str, Distribution] = field(default_factory=dict)
+
+    def add(self, result: Result) -> None:
+        self.seeds += 1
+        self.not_passed += result.verdict != PASS
+        _add_figures(self.figures, result)
+
+    def plain(self) -> list[Any]:
+        return [self.seeds, self.not_passed, {name: each.plain() for name, each in self.figures.items()}]
+
+    @staticmethod
+    def from_plain(plain: list[Any]) -> Sample:
+        seeds, not_passed, figures = plain
+        return Sample(int(seeds), int(not_passed), _read_figures(figures))
+
+
+def _add_figures(figures: dict[str, Distribution], result: Result) -> None:
+    for name, figure in result.figures.items():
+        distribution = figures.setdefault(name, Distribution())
+        distribution.add(result.seed, figure, passed=result.verdict == PASS, cut_short=result.cut_short)
+
+
+def _read_figures(plain: dict[str, Any]) -> dict[str, Distribution]:
+    return {name: Distribution.from_plain(saved) for name, saved in plain.items()}
+
+
+@dataclass(slots=True)
 class Tally:
-    """The combined results. `seen` maps each rare event to the number of seeds that hit it and the lowest such seed."""
+    """The combined results. `seen` maps each rare event to the number of seeds that hit it and the lowest such seed.
+
+    `costs` has each figure by seed, so that two sweeps can be compared seed by seed. Only its figures are recorded.
+    """
 
     done: set[int] = field(default_factory=set)
     passed: int = 0
@@ -38,6 +74,9 @@ class Tally:
     virtual_s: float = 0.0
     work_s: float = 0.0  # summed across all processes
     figures: dict[str, Distribution] = field(default_factory=dict)
+    varied: dict[str, dict[str, Sample]] = field(default_factory=dict)  # by the name in `vary`, and then by its value
+    costs: dict[str, dict[int, float]] = field(default_factory=dict)
+    caveat: str = ""  # one of the runs' caveats
 
     def add(self, result: Result) -> None:
         """Count a result, unless its seed has already been counted."""
@@ -51,9 +90,13 @@ class Tally:
             if times:
                 count, first = self.seen.get(fact, (0, result.seed))
                 self.seen[fact] = count + 1, min(first, result.seed)
-        for name, figure in result.figures.items():
-            if figure is not None:
-                self.figures.setdefault(name, Distribution()).add(result.seed, figure, passed=result.verdict == PASS)
+        _add_figures(self.figures, result)
+        self.caveat = max(self.caveat, result.caveat)
+        for name, value in result.varied.items():
+            self.varied.setdefault(name, {}).setdefault(value, Sample()).add(result)
+        for name, by_seed in self.costs.items():
+            if (cost_s := result.cost_s(name)) is not None:
+                by_seed[result.seed] = cost_s
         if result.verdict == PASS:
             self.passed += 1
         else:
@@ -90,7 +133,15 @@ class Tally:
         }
         numbers = {"passed": self.passed, "events": self.events, "virtual_s": self.virtual_s, "work_s": self.work_s}
         figures = {name: distribution.plain() for name, distribution in self.figures.items()}
-        return {"done": ranges(self.done), **numbers, "groups": groups, "seen": self.seen, "figures": figures}
+        varied = {
+            name: {value: each.plain() for value, each in samples.items()} for name, samples in self.varied.items()
+        }
+        costs = {  # JSON has no infinity.
+            name: {seed: None if cost_s == inf else cost_s for seed, cost_s in by_seed.items()}
+            for name, by_seed in self.costs.items()
+        }
+        measured = {"figures": figures, "varied": varied, "costs": costs, "caveat": self.caveat}
+        return {"done": ranges(self.done), **numbers, "groups": groups, "seen": self.seen, **measured}
 
     @staticmethod
     def from_plain(plain: dict[str, Any]) -> Tally:
@@ -106,7 +157,12 @@ class Tally:
         }
         tally.seen = {fact: (int(count), int(first)) for fact, (count, first) in plain["seen"].items()}
         figures = plain.get("figures", {})  # The seeds that earlier releases ran count as unmeasured.
-        tally.figures = {name: Distribution.from_plain(saved) for name, saved in figures.items()}
+        tally.figures = _read_figures(figures)
+        tally.caveat = str(plain.get("caveat", ""))
+        for name, samples in plain.get("varied", {}).items():
+            tally.varied[name] = {value: Sample.from_plain(saved) for value, saved in samples.items()}
+        for name, by_seed in plain.get("costs", {}).items():
+            tally.costs[name] = {int(seed): inf if cost is None else float(cost) for seed, cost in by_seed.items()}
         return tally
 
 

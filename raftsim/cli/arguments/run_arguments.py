@@ -11,7 +11,7 @@ import click
 from raftsim.cli.arguments.machine_arguments import check_machine
 from raftsim.cli.arguments.scenario_arguments import check_mutant, duration_option
 from raftsim.scenario.language.durations import ELECTION_TIMEOUTS
-from raftsim.scenario.run_options import RunOptions
+from raftsim.scenario.run_options import RunOptions, override_flags
 
 MAX_SPEED: Final = 1000.0
 _CONFLICTS: Final = (  # (option, conflicting option, error message)
@@ -79,10 +79,7 @@ def _replay_flags(flags: Mapping[str, Any]) -> str:
         arguments.append(f"-mutant={flags['mutant']}")
     if flags["until"]:
         arguments.append(f"-until={flags['until']}")
-    if flags["machine"]:
-        arguments.append(f"-machine={shlex.quote(flags['machine'])}")
-    arguments += [f"-set={shlex.quote(setting)}" for setting in flags["set"]]
-    return "".join(f" {flag}" for flag in arguments)
+    return "".join(f" {flag}" for flag in arguments) + override_flags(flags["machine"], flags["set"])
 
 
 def parse_speed(flags: Mapping[str, Any]) -> float:

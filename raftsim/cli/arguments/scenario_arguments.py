@@ -23,6 +23,9 @@ mutant_option = option(
     shell_complete=scenario_completion.mutants,
     help="Inject this known bug before the run. Run 'raftsim mutants -list' to see the IDs.",
 )
+set_option = option(
+    "set", value="KEY=VALUE", multiple=True, help="Override a value in the scenario, such as cluster.nodes=5."
+)
 tier_option = option(  # The value is None without the flag, because a scenario can specify its own tier.
     "tier",
     value="TIER",

@@ -23,7 +23,7 @@ from raftsim.cli.arguments import (
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.arguments.machine_arguments import machine_option
 from raftsim.cli.arguments.output_files import OutputFiles, announce_file
-from raftsim.cli.arguments.scenario_arguments import mutant_option, tier_option
+from raftsim.cli.arguments.scenario_arguments import mutant_option, set_option, tier_option
 from raftsim.cli.arguments.sweep_arguments import load_subject
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import result_line, suggestion
@@ -56,6 +56,7 @@ MAX_RUNS: Final = 1_000_000
     value="DURATION",
     help="With swarm, how long faults are injected. Use the sweep's value. Default: 1m, or 20s for agents.",
 )
+@set_option
 @tier_option
 @mutant_option
 @machine_option
@@ -74,6 +75,7 @@ def shrink(
     subject: str,
     seed: int,
     storm: str | None,
+    set: tuple[str, ...],
     tier: Tier | None,
     mutant: str,
     machine: str,
@@ -97,7 +99,7 @@ def shrink(
     """
     scenario_arguments.check_mutant(mutant)
     machine_arguments.check_machine(machine)
-    target = load_subject(subject, storm, mutant, machine, tier)
+    target = load_subject(subject, storm, mutant, machine, tier, set)
     OutputFiles(scenario_files([subject])).add("o", file)
     runs = Budget(budget)
     if getattr(target, "file", "").endswith(PROGRAM):

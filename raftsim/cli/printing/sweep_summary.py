@@ -1,6 +1,7 @@
 """The output of `raftsim sweep`: rare situations, the figures, each distinct failure, and the totals."""
 
 import json
+from collections.abc import Sequence
 from typing import Final
 
 from raftsim.base.phrases import counted
@@ -11,15 +12,17 @@ from raftsim.bughunt.sweep.subjects import EXCEPTION, Subject, Swarm
 from raftsim.bughunt.sweep.sweep_job import SweepJob
 from raftsim.bughunt.sweep.sweep_output import LABELS
 from raftsim.bughunt.sweep.tally import OTHERS
+from raftsim.cli.printing.breakdown_table import breakdown_lines
 from raftsim.cli.printing.fitted_table import described_list
 from raftsim.cli.printing.results import INDENT, result_line, suggestion
 from raftsim.cli.printing.terminal import wrapped
 from raftsim.report.distribution_text import TITLES, caveats, replays, statistics
+from raftsim.report.sweep_result import ComparisonResult, SweepResult
 
 MAX_FAILURES_SHOWN: Final = 20  # maximum distinct failures to print (the JSON output has them all)
 
 
-def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
+def summary_lines(job: SweepJob, result: SweepResult) -> list[str]:
     """Return the lines that summarize a finished or interrupted sweep."""
     lines = []
     if job.single_result is not None and job.single_result.drawn:
@@ -29,26 +32,37 @@ def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
             "",
         ]
     # Failures follow the long coverage list, so that they stay on the screen.
-    lines += [*_coverage_lines(job), *_figure_lines(job), *_blocked_lines(job), *_failure_lines(job)]
-    return [*lines, *_total_lines(job, wall_s)]
+    lines += [*_coverage_lines(job), *_figure_lines(result)]
+    lines += [line for breakdown in result["vary"] for line in breakdown_lines(breakdown)]
+    return [*lines, *_blocked_lines(job), *_failure_lines(job), *_total_lines([job], result["wall_s"])]
 
 
-def _figure_lines(job: SweepJob) -> list[str]:
+def comparison_lines(jobs: Sequence[SweepJob], result: ComparisonResult) -> list[str]:
+    """Return the lines that summarize a finished or interrupted comparison."""
     lines = []
-    for name, figure in sweep_output.figures(job.subject, job.tally).items():
+    for design in result["designs"]:
+        lines += [line for breakdown in design["vary"] for line in breakdown_lines(breakdown, design["set"])]
+    lines += breakdown_lines(result["comparison"])
+    lines += [line for job in jobs for line in _failure_lines(job, max(1, MAX_FAILURES_SHOWN // len(jobs)))]
+    return [*lines, *_total_lines(jobs, result["wall_s"])]
+
+
+def _figure_lines(result: SweepResult) -> list[str]:
+    lines = []
+    for name, figure in result["figures"].items():
         if figure is None:
             continue
         values = ", ".join(f"{label} {text}" for label, text in statistics(figure).items() if text is not None)
-        lines += [wrapped(f"{TITLES[name]} in {counted(figure['measured'], 'seed')}: {values}", hanging=INDENT)]
+        lines += [wrapped(f"{TITLES[name]} in {counted(figure['runs'], 'seed')}: {values}", hanging=INDENT)]
         lines += [wrapped(caveat, indent=INDENT) for caveat in caveats(figure)]
         lines += [*(suggestion(text, command, indent=INDENT) for text, command in replays(figure)), ""]
-    return lines
+    return [*lines, wrapped(result["caveat"]), ""] if result["caveat"] else lines
 
 
-def _failure_lines(job: SweepJob) -> list[str]:
+def _failure_lines(job: SweepJob, limit: int = MAX_FAILURES_SHOWN) -> list[str]:
     lines = []
     groups = job.tally.ordered()
-    for name, group in groups[:MAX_FAILURES_SHOWN]:
+    for name, group in groups[:limit]:
         label = "FAIL" if group.verdict == seed_result.FAILED else "VACUOUS"
         first_seed = min(group.seeds)
         heading = name if name == OTHERS else group.failed_check
@@ -60,9 +74,9 @@ def _failure_lines(job: SweepJob) -> list[str]:
         if shrink and group.verdict == seed_result.FAILED and group.failed_check != EXCEPTION:
             lines += [suggestion("Shrink", shrink, indent=INDENT)]
         lines += [""]
-    if len(groups) > MAX_FAILURES_SHOWN:
+    if len(groups) > limit:
         lines += [
-            f"... and {counted(len(groups) - MAX_FAILURES_SHOWN, 'more distinct failure')} (use -json to see them all)",
+            f"... and {counted(len(groups) - limit, 'more distinct failure')} (use -json to see them all)",
             "",
         ]
     return lines
@@ -79,30 +93,35 @@ def _coverage_lines(job: SweepJob) -> list[str]:
     return [described_list(rows), ""] if rows else []
 
 
-def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
-    tally = job.tally
-    failed = tally.count(seed_result.FAILED)
-    vacuous = tally.count(seed_result.VACUOUS)
+def _total_lines(jobs: Sequence[SweepJob], wall_s: float) -> list[str]:
+    subject, tallies = jobs[0].subject, [job.tally for job in jobs]
+    unit = "run" if len(jobs) > 1 else "seed"
+    done, passed = sum(len(tally.done) for tally in tallies), sum(tally.passed for tally in tallies)
+    failed = sum(tally.count(seed_result.FAILED) for tally in tallies)
+    vacuous = sum(tally.count(seed_result.VACUOUS) for tally in tallies)
+    remaining = sum(job.remaining_seeds for job in jobs)
     if failed:
         label = "FAIL"
     elif vacuous:
         label = "VACUOUS"
-    elif job.remaining_seeds:
+    elif remaining:
         label = "STOPPED"
-    elif not tally.passed:
+    elif not passed:
         label = "BLOCKED"
     else:
         label = "PASS"
-    counts = f"{tally.passed:,} of {counted(len(tally.done), 'seed')} passed, {failed:,} failed, {vacuous:,} vacuous"
-    if blocked := tally.count(seed_result.BLOCKED):
+    counts = f"{passed:,} of {counted(done, unit)} passed, {failed:,} failed, {vacuous:,} vacuous"
+    if blocked := sum(tally.count(seed_result.BLOCKED) for tally in tallies):
         counts += f", {blocked:,} unavoidably blocked"
-    lines = [result_line(label, f"{job.subject.name}: {counts}")]
-    lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} s of virtual time in {wall_s:.1f} s")
-    if label == "PASS" and _has_agent_counterpart(job.subject):
+    lines = [result_line(label, f"{subject.name}: {counts}")]
+    events, virtual_s = sum(tally.events for tally in tallies), sum(tally.virtual_s for tally in tallies)
+    lines.append(f"      {events:,} events, {virtual_s:,.0f} s of virtual time in {wall_s:.1f} s")
+    if label == "PASS" and _has_agent_counterpart(subject):
         lines.append(f"      Not run: {AGENT_TIER_ONLY}. Use -tier=agent for those.")
-    if job.remaining_seeds:
-        remaining = counted(job.remaining_seeds, "seed")
-        lines.append(wrapped(f"      {remaining} remaining. To continue, rerun the command with -resume."))
+    if remaining:
+        lines.append(
+            wrapped(f"      {counted(remaining, unit)} remaining. To continue, rerun the command with -resume.")
+        )
     return lines
 
 

@@ -132,6 +132,11 @@ def resolve_vary(scenario: Scenario, seed: int) -> Scenario:
     return parse(scenario.text, scenario.file, seed) if scenario.varies else scenario
 
 
+def vary_choices(scenario: Scenario) -> dict[str, Choice]:
+    """Return the entries in the scenario's `vary` section."""
+    return (_choices(_document(scenario.text, Notes(), None)) or {}) if scenario.varies else {}
+
+
 def _lookalike_problems(root: Field | None) -> Iterator[Problem]:
     """Yield a problem if a word contains an unusual space character or a typographic quote.
 

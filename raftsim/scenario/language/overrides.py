@@ -6,6 +6,7 @@ numbers, a value that replaces several lines is padded with blank lines.
 
 import json
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
 
 from raftsim.agent.import_state_machine import NamedMachine
@@ -46,6 +47,20 @@ def override(text: str, settings: Sequence[str]) -> str:
     for setting in settings:
         text = _apply(setting, text)
     return text
+
+
+def alternatives(setting: str) -> list[str]:
+    """Split a setting with several values, such as `cluster.nodes=3,5`, into one setting for each value.
+
+    Commas in brackets, braces, or quotes belong to a value. `override` reports a malformed setting.
+    """
+    path, _, values = setting.partition("=")
+    text = f"[{values}]"
+    with suppress(FieldError):
+        root = compose(text)
+        if root.id == "sequence" and len(root.value) > 1:
+            return [f"{path}={text[item.start_mark.index : item.end_mark.index]}" for item in root.value]
+    return [setting]
 
 
 @reader(Failure, example="steps.1.run=2s", text="name: a\nsteps:\n  - run: 1s\n")

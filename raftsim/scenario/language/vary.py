@@ -4,16 +4,18 @@ A file is validated against every extreme value, one variable at a time, so that
 """
 
 import re
+from bisect import bisect_right
 from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from dataclasses import dataclass
+from itertools import combinations, pairwise
 from random import Random
 from typing import Any, Final
 
 from raftsim.base.quoting import quoted
 from raftsim.scenario.language.bound_names import NAME
 from raftsim.scenario.language.read_scenario import CHOICE_KEYS
-from raftsim.scenario.language.yaml_fields import Field
+from raftsim.scenario.language.yaml_fields import Field, Notes
 
 MAX_NAMES: Final = 16
 MAX_OPTIONS: Final = 16
@@ -21,16 +23,22 @@ MAX_EXPANDED_CHARS: Final = 4_000_000  # summed over the extreme values, since e
 USE: Final = re.compile(r"\$([A-Za-z0-9_-]+)")
 AMOUNT: Final = re.compile(r"(\d{1,12}(?:\.\d{1,9})?)([a-z%]*)")
 FIXED: Final = ("vary", "nodes")  # every seed must use the same set of servers
+_RANGES: Final = 4  # the number of groups that a uniform range is divided into
 
 Values = Mapping[str, Any]  # name -> YAML node
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """One entry in `vary`. The file is validated against each value in `extremes`."""
+    """One entry in `vary`. The file is validated against each value in `extremes`.
+
+    A sweep compares the runs in each of the `groups`. `group_of` returns the group that a drawn value belongs to.
+    """
 
     extremes: tuple[Any, ...]
     draw: Callable[[Random], Any]
+    groups: tuple[str, ...]
+    group_of: Callable[[Any], str]
 
 
 def read_choices(field: Field) -> dict[str, Choice]:
@@ -68,9 +76,21 @@ def _choice(field: Field) -> Choice:
         return _uniform(value, options)
     nodes = [option.node for option in options]
     if kinds[0] == "choose":
-        return Choice(tuple(nodes), lambda rng: rng.choice(nodes))
+        return Choice(tuple(nodes), lambda rng: rng.choice(nodes), tuple(dict.fromkeys(map(_text, nodes))), _text)
     min_count = block.get("at_least", lambda item: item.integer(0, len(nodes)), 1)
-    return Choice((value.node,), lambda rng: _subset(value.node, rng, min_count))
+    return Choice(
+        (value.node,), lambda rng: _subset(value.node, rng, min_count), *_subset_groups(value.node, min_count)
+    )
+
+
+def _subset_groups(node: Any, min_count: int) -> tuple[tuple[str, ...], Callable[[Any], str]]:
+    """Give each subset its own group, or group them by size if there are too many."""
+    count = len(node.value)
+    sizes = range(min_count, count + 1)
+    if 2**count > MAX_OPTIONS:
+        return tuple(f"{size} of {count}" for size in sizes), lambda subset: f"{len(subset.value)} of {count}"
+    subsets = (_with(node, items) for size in sizes for items in combinations(node.value, size))
+    return tuple(dict.fromkeys(map(_text, subsets))), _text
 
 
 def _subset(node: Any, rng: Random, min_count: int) -> Any:
@@ -97,7 +117,16 @@ def _uniform(field: Field, bounds: list[Field]) -> Choice:
         amount = str(rng.randint(int(minimum), int(maximum))) if is_integer else f"{rng.uniform(minimum, maximum):.6f}"
         return _with(bounds[1].node, amount + unit)
 
-    return Choice((bounds[0].node, bounds[1].node), draw)
+    if is_integer and maximum - minimum < MAX_OPTIONS:
+        integers = tuple(map(str, range(int(minimum), int(maximum) + 1)))
+        return Choice((bounds[0].node, bounds[1].node), draw, integers, _text)
+    edges = [minimum + (maximum - minimum) * number / _RANGES for number in range(_RANGES + 1)]
+    ranges = [f"{start:g}{unit} to {end:g}{unit}" for start, end in pairwise(edges)]
+
+    def range_of(node: Any) -> str:
+        return ranges[bisect_right(edges[1:-1], float(node.value.removesuffix(unit)))]
+
+    return Choice((bounds[0].node, bounds[1].node), draw, tuple(dict.fromkeys(ranges)), range_of)
 
 
 def extremes(choices: Mapping[str, Choice]) -> Iterator[Values]:
@@ -156,3 +185,7 @@ def _with(node: Any, value: Any) -> Any:
     changed = copy(node)
     changed.value = value
     return changed
+
+
+def _text(node: Any) -> str:
+    return Field(node, Notes()).render()

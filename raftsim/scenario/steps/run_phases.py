@@ -76,6 +76,7 @@ class Repeat:
 async def finish(context: RunContext, scenario: Scenario) -> None:
     """Check the final conditions and the requests, and check that every fault took effect. Raises Ended."""
     context.report.line = 0
+    context.report.ran_all_steps = True
     await context.finish_commands()
     context.target.discard_statuses()
     await expect(context, final_conditions(scenario), "expect")

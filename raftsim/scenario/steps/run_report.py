@@ -109,6 +109,7 @@ class Report:
     logs: str = field(default="", repr=False)  # the agents' output, in the agent tier
     summary: str = ""  # the statistics of a swarm plan's run, which has no expectations or writes to count
     figures: Figures = field(default_factory=Figures)
+    ran_all_steps: bool = False
 
     @property
     def reason(self) -> str:

@@ -1,6 +1,7 @@
-"""A run's figures: its outages, and its longest write stall. docs/reference/failover-figures.md defines them.
+"""A run's figures: its outages, its longest write stall, and its commit latency.
 
-Times are in seconds since the start of the run. A figure that wasn't measured is None.
+docs/reference/failover-figures.md defines them. Times are in seconds since the start of the run. A figure that wasn't
+measured is None.
 """
 
 from dataclasses import dataclass
@@ -51,8 +52,8 @@ class Outage:
 class Figures:
     """What a run cost in availability, from `first_leader_s`, when a leader could first commit, to `end_s`.
 
-    `precision_s` covers every outage's error, and the longest outage that could have gone unnoticed. `write_stall` and
-    `acknowledged_writes` only cover the writes that raftsim sent.
+    `precision_s` covers every outage's error, and the longest outage that could have gone unnoticed. `write_stall`,
+    `commit_latency_s`, and `acknowledged_writes` only cover the writes that raftsim sent.
     """
 
     end_s: float | None = None
@@ -63,6 +64,7 @@ class Figures:
     elections: int | None = None
     acknowledged_writes: int | None = None
     last_fault: InjectedFault | None = None
+    commit_latency_s: float | None = None
 
     @property
     def no_leader_s(self) -> float | None:
@@ -84,6 +86,7 @@ class Figures:
             "precision_s": _rounded(self.precision_s),
             "write_stall_s": _rounded(self.write_stall_s),
             "write_stall": self.write_stall and _plain_stall(self.write_stall),
+            "commit_latency_s": _rounded(self.commit_latency_s),
             "elections": self.elections,
             "acknowledged_writes": self.acknowledged_writes,
             "last_fault": _plain_fault(self.last_fault),

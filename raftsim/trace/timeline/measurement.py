@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from raftsim.trace.client_history import OK
 from raftsim.trace.timeline.figures import Figures, InjectedFault, Outage
 from raftsim.trace.timeline.leader_watch import RESOLUTION_S, Window, WorkingPeriod
-from raftsim.trace.timeline.write_stalls import TimedRequest, longest_stall
+from raftsim.trace.timeline.write_stalls import TimedRequest, commit_latency, longest_stall
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,12 +53,14 @@ def measure(
     errors_s = [outage.precision_s for outage in outages] + [period.longest_wait_s for period in periods]
     if periods[-1].is_open and (untested := _cause_time(Window(periods[-1].certain_until_s, end_s), faults)):
         errors_s.append(end_s - untested.earliest_s)
+    gaps = [(outage.start_s, outage.end_s) for outage in outages]
     return replace(
         unmeasured,
         first_leader_s=first_leader_s,
         outages=outages,
         precision_s=max(leadership.resolution_s, *errors_s),
-        write_stall=longest_stall(requests, first_leader_s, end_s, [(gap.start_s, gap.end_s) for gap in outages]),
+        write_stall=longest_stall(requests, first_leader_s, end_s, gaps),
+        commit_latency_s=commit_latency(requests, first_leader_s, gaps),
         elections=leadership.elections,
         last_fault=faults[-1].fault if faults else None,
     )

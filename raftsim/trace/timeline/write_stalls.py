@@ -1,9 +1,10 @@
-"""Find the longest period in which no write succeeded."""
+"""Find the longest period in which no write succeeded, and how long a write normally takes."""
 
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from math import inf
+from statistics import median_high
 from typing import Final
 
 from raftsim.trace.client_history import OK, UNKNOWN
@@ -79,6 +80,20 @@ def longest_stall(
         return None
     lasted_s, since_s, ended = max(stalls, key=lambda stall: stall[0])
     return WriteStall(since_s, lasted_s, ended)
+
+
+def commit_latency(
+    requests: Sequence[TimedRequest], start_s: float, outages: Sequence[tuple[float, float]]
+) -> float | None:
+    """Return the median duration of the acknowledged writes after `start_s` that no outage held up, or None."""
+    latencies_s = [
+        write.returned_s - write.called_s
+        for write in requests
+        if write.is_write and write.ended == OK and write.returned_s is not None
+        if write.called_s >= start_s
+        if (outage := _outage_during(write, outages)) is None or outage[1] == write.called_s
+    ]
+    return median_high(latencies_s) if latencies_s else None
 
 
 def _after_first_election(

@@ -134,7 +134,7 @@ def test_sweep_counts_blocked_seeds_separately(monkeypatch):
     result = sweep_output.plain(Swarm(), range(7, 8), resumed, 0.0)
     assert [result[key] for key in ("passed", "failed", "vacuous", "blocked")] == [0, 0, 0, 1]
     assert (result["blocked_seeds"], result["failures"]) == ([7], [])
-    assert "<skipped " in sweep_output.junit(Swarm(), resumed, 0.0)
+    assert "<skipped " in sweep_output.junit([(Swarm(), resumed)], 0.0)
 
 
 def test_fully_blocked_sweep_does_not_report_pass(monkeypatch, capsys, tmp_path):

@@ -53,12 +53,29 @@ def test_order_and_resuming_do_not_matter(figures, rng):
 
 
 @pytest.mark.parametrize(
-    ("ongoing_s", "bounds"),
-    [(0.001, ["median_s", "p99_s", "worst_s"]), (0.15, ["p99_s", "worst_s"]), (9.0, ["worst_s"])],
+    ("ongoing", "bounds"),
+    [(1, ["worst_s"]), (5, ["p99_s", "worst_s"]), (201, ["median_s", "p99_s", "worst_s"])],
 )
-def test_ongoing_outage_makes_the_statistics_above_it_lower_bounds(ongoing_s, bounds):
-    found = summary([*(Figure(number / 1000) for number in range(200)), Figure(ongoing_s, ongoing=True)])
-    assert (found["lower_bounds"], found["ongoing"], found["ongoing_replay"]) == (bounds, 1, "200")
+def test_statistic_that_falls_on_an_ongoing_outage_is_a_lower_bound(ongoing, bounds):
+    found = summary([*(Figure(number / 1000) for number in range(200)), *[Figure(0.001, ongoing=True)] * ongoing])
+    assert (found["lower_bounds"], found["ongoing"], found["ongoing_replay"]) == (bounds, ongoing, "200")
+
+
+@pytest.mark.parametrize("figure", [None, Figure(0.0)])
+def test_runs_that_end_early_raise_the_median(figure):
+    runs = distribution((seed, Figure(seed + 1.0)) for seed in range(6))
+    for seed in range(6, 10):
+        runs.add(seed, figure, passed=False, cut_short=True)
+    found = Distribution.from_plain(json.loads(json.dumps(runs.plain()))).summary(10, str)
+    assert (found["median_s"], found["runs"], found["unfinished"], found["unfinished_replay"]) == (5, 10, 4, "6")
+    assert found["median_interval"]["to_s"] is None
+    assert found["percentiles_s"][59:61] == [6, None]
+
+
+def test_state_from_0_6_keeps_its_ongoing_outages():
+    saved = {"counts": [[0.1, 1], [0.2, 1], [0.3, 1]], "worst": [0.3, 2], "not_passed": 0, "ongoing": [1, 1, 0.2]}
+    found = Distribution.from_plain(saved).summary(3, str)
+    assert (found["median_s"], found["lower_bounds"], found["unfinished_replay"]) == (0.3, ["worst_s"], "1")
 
 
 def test_no_figure_is_not_zero():

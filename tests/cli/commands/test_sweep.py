@@ -180,7 +180,7 @@ def test_junit_escapes_any_text() -> None:
     tally.add(Result(0, "pass"))
     tally.add(Result(1, FAILED, "a <judge>", "b'\x00' & ]]> \x1b[31m \ud800"))
     tally.add(Result(2, VACUOUS, "linearizability", "unknown"))
-    suite = ET.fromstring(sweep_output.junit(SHORT, tally, 1.5).encode())[0]
+    suite = ET.fromstring(sweep_output.junit([(SHORT, tally)], 1.5).encode())[0]
     assert [[child.tag for child in case] for case in suite] == [[], ["failure"], ["error"]]
     assert suite[1][0].get("type") == "a <judge>"
     assert "Replay: raftsim sweep swarm -seeds=1..1" in (suite[1][0].text or "")

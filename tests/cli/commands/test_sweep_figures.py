@@ -11,7 +11,7 @@ from raftsim.cli.main import main
 
 pytestmark = pytest.mark.integration
 
-FAILOVER = "steps: [put: 1, crash: leader, until: {leader: one}, put: 1]"
+FAILOVER = "steps: [put: 2, crash: leader, until: {leader: one}, put: 1]"
 
 
 @pytest.fixture
@@ -42,13 +42,13 @@ def replayed(capsys):
     [
         (FAILOVER, "protocol"),
         (FAILOVER, "agent"),
-        ("vary: {t: {uniform: [1s, 2s]}}\nsteps: [put: 1, pause: all, run: $t, resume: all, put: 1]", "protocol"),
+        ("vary: {t: {uniform: [1s, 2s]}}\nsteps: [put: 2, pause: all, run: $t, resume: all, put: 1]", "protocol"),
     ],
 )
 def test_printed_command_replays_the_worst_case(sweep, replayed, text, tier):
     out = sweep(text, "-seeds=0..4", f"-tier={tier}", "-report=sweep.html")
     with open("sweep.json") as file:
-        figures = json.load(file)["figures"]
+        figures = {name: figure for name, figure in json.load(file)["figures"].items() if figure}
     printed = re.findall(r"worst (\d.*)\n(?: .*\n)*? +Replay the worst: (.*)", out)
     assert printed == [(plain_duration(each["worst_s"]), each["replay"]) for each in figures.values()]
     for name, figure in figures.items():
@@ -76,6 +76,14 @@ def test_seeds_without_a_figure_are_not_counted_as_zero(sweep):
     figures = sweep("steps: [run: 600ms]", "-seeds=0..19", "-json")
     assert figures["write_stall"] is None
     assert 0 < figures["no_leader"]["unmeasured"] == 20 - figures["no_leader"]["measured"] < 20
+    assert figures["no_leader"]["unfinished"] == figures["no_leader"]["unmeasured"]  # They never had a leader.
+
+
+def test_commit_latency_is_a_round_trip_and_ignores_outages(sweep):
+    steps = "steps: [{put: 2, via: leader}, pause: all, {put: 5, wait: false}, run: 200ms, resume: all, run: 1s]"
+    cluster = "cluster: {leader: n1}\nnetwork: {delay: 10ms}\n"
+    figure = sweep(cluster + steps, "-seeds=0..1", "-json")["commit_latency"]
+    assert 0.02 < figure["worst_s"] < 0.045
 
 
 def test_replay_prints_a_short_write_stall(sweep, capsys):
