@@ -3,6 +3,7 @@
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from itertools import permutations
@@ -33,22 +34,28 @@ def faults_in_effect(cluster: LocalCluster) -> list[InjectedFault]:
         name: {**faults, "rot": corrupt_offsets(node)}
         for (name, node), faults in zip(nodes.items(), sections, strict=True)
     }
-    faults = list_faults(by_name, {node.plan.id: name for name, node in nodes.items()}, time.monotonic())
+    names = {node.plan.id: name for name, node in nodes.items()}
+    faults = list_faults(by_name, names, time.monotonic(), deleted={node.id for node in cluster.plan.deleted})
     for aim in interceptions_in(cluster.directory).waiting().values():
         settings = ("request", f"{aim.method} {aim.path}"), ("fault", aim.fault), ("nth", str(aim.nth))
         faults.append(InjectedFault("intercept", (tuple(nodes),), settings))
     return faults
 
 
-def list_faults(by_name: Mapping[str, Sections], names: Mapping[str, str], now_s: float) -> list[InjectedFault]:
-    """Convert each server's sections. `names` maps IDs to names, and `now_s` is the monotonic time."""
+def list_faults(
+    by_name: Mapping[str, Sections], names: Mapping[str, str], now_s: float, deleted: AbstractSet[str] = frozenset()
+) -> list[InjectedFault]:
+    """Convert each server's sections. `names` maps IDs to names, and `now_s` is the monotonic time.
+
+    The links of the servers with the `deleted` IDs no longer exist, so their faults are left out.
+    """
     links: defaultdict[Link, dict[str, str]] = defaultdict(dict)
     on_servers: list[InjectedFault] = []
     for name, sections in by_name.items():
         with suppress(*MALFORMED):
             for ends, key, value in _link_settings(name, sections, now_s):
                 src, dst = (names.get(end, end) for end in ends)
-                if src != dst:
+                if src != dst and deleted.isdisjoint(ends):
                     links[src, dst][key] = value
             on_servers += _server_faults(name, sections, now_s)
     return [*_link_faults(links, list(by_name)), *on_servers]

@@ -199,6 +199,9 @@ def test_status_shows_the_server_that_missed_its_removal():
     assert indexes["n1"] == indexes["n2"] > indexes["n3"]
     assert [row.split()[11] for row in ok("status").splitlines()] == ["Voters", "-", "-", "n1,n2,n3"]
 
+    ok("node", "remove", "n3")
+    assert column("faults") == {"n1": [], "n2": []}  # Its isolation is gone with it.
+
 
 def test_list_shows_every_cluster():
     assert json.loads(ok("list", "-json")) == []
