@@ -5,6 +5,7 @@ from random import Random
 from typing import Final
 
 CHANGING_SHARE: Final = 0.25
+POWER_LOSS_SHARE: Final = 0.2
 
 
 @dataclass(frozen=True)
@@ -26,6 +27,12 @@ class FaultMix:
     windows: float
     changing: bool  # whether the run has leases, frequent membership changes, and frequent disk loss
     partial_repair: bool  # whether a minority stays broken after the storm
+    loses_power: bool = False  # whether servers go down silently, instead of crashing
+
+    @property
+    def outage(self) -> str:
+        """The action that takes a server down."""
+        return "power_off" if self.loses_power else "crash"
 
     @staticmethod
     def draw(seed: int) -> FaultMix:
@@ -48,6 +55,7 @@ class FaultMix:
             windows=rng.choice([0, 0.5, 1]),
             changing=changing,
             partial_repair=not (change or wipe) and rng.random() < 0.7,
+            loses_power=rng.random() < POWER_LOSS_SHARE,
         )
 
     @staticmethod

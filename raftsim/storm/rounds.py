@@ -86,7 +86,7 @@ class Rounds:
     def _crash(self, **arguments: Any) -> None:
         if self._chance(self._mix.windows):
             arguments["down_s"] = self._settings.election_timeout_min_s * self._rng.uniform(0.5, 2)
-        self._add("crash", **arguments)
+        self._add(self._mix.outage, **arguments)
 
     def _cut_links(self, server: str) -> None:
         match self._rng.randrange(4):

@@ -45,7 +45,7 @@ def _actions(mix: FaultMix) -> list[str]:
     """A restart hides the bugs in a server's memory, so a seed without random crashes has no aimed ones either."""
     actions = ["isolate", "isolate", "pause", "clog", "inject", "transfer"]
     if mix.crash:
-        actions += ["crash"] * 4
+        actions += [mix.outage] * 4
     if mix.change:
         actions += ["remove", "toggle_votes"]
     return actions
@@ -55,7 +55,7 @@ def _draw_arguments(rng: Random, action: str, setup: Setup, names: Sequence[str]
     server = rng.choice([SUBJECT, SUBJECT, LEADER])
     timeout_s = setup.settings.election_timeout_min_s
     match action:
-        case "crash":
+        case "crash" | "power_off":
             return {"server": server, "down_s": round(timeout_s * rng.uniform(0, rng.choice([0.05, 2])), 4)}
         case "clog":
             sender, receiver = rng.sample([server, rng.choice([LEADER, *names])], 2)

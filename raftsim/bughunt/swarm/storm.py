@@ -18,7 +18,7 @@ from raftsim.bughunt.swarm.losses import Losses
 from raftsim.bughunt.swarm.milestone_watch import DELAY, MilestoneWatch
 from raftsim.faults.kinds.clocks import SkewClock
 from raftsim.faults.kinds.links import ClogLinks, Cut, CutLinks, Isolate
-from raftsim.faults.kinds.processes import Crash, Outage, Pause
+from raftsim.faults.kinds.processes import Crash, Outage, Pause, PowerOff
 from raftsim.faults.partition_shapes import links_around
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
@@ -137,7 +137,15 @@ class Storm:
 
     @STORM_ACTIONS.add(server=_TARGET, down_s=SECONDS)
     def crash(self, server: str, down_s: float | None = None) -> None:
-        if not self._may_change_state(server) or self.world.faults.try_inject(Crash(server)) is None:
+        self._take_down(Crash(server), down_s)
+
+    @STORM_ACTIONS.add(server=_TARGET, down_s=SECONDS)
+    def power_off(self, server: str, down_s: float | None = None) -> None:
+        self._take_down(PowerOff(server), down_s)
+
+    def _take_down(self, fault: Crash | PowerOff, down_s: float | None) -> None:
+        server = fault.server
+        if not self._may_change_state(server) or self.world.faults.try_inject(fault) is None:
             return
         if down_s is None:
             down_s = self.setup.min_down_s
