@@ -51,12 +51,12 @@ def plan_repair(cases: Sequence[Case], findings: Sequence[Finding], survey: Surv
             raise Failure(f"can't keep the history of {survey.keep!r}: expected {choices}")
         histories.sort(key=lambda history: all(holder.name != survey.keep for holder in history.holders))
     elif not all(histories[0].replaces(other) for other in histories[1:]):
-        choices = (
+        repairs = (
             (names(history.holders), plan_repair(cases, findings, replace(survey, keep=history.contact.name)))
             for history in histories
             if survey.processes
         )
-        return Repair(tuple(_choices(histories, cases[0], survey)), choices=tuple(choices))
+        return Repair(tuple(_choices(histories, cases[0], survey)), choices=tuple(repairs))
     if histories and (histories[0].has_had_leader or histories[0].can_elect):
         repair = _Planner(replicas, histories, findings, cases[0]).plan()
     else:
