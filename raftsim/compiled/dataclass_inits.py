@@ -12,14 +12,13 @@ _EMPTY: Final = {"list": "[]", "dict": "{}"}
 
 class _Init(NamedTuple):
     parameters: list[str]
-    body: list[str]
+    assignments: list[tuple[str, str, str]]  # each field's name, its annotation if mypy needs one, and its value
 
 
 def with_written_inits(source: str) -> str:
     """Return `source` with an explicit `__init__` added to each simple dataclass.
 
     Dataclasses are skipped if they have a base class, type parameters, keyword-only fields, or their own `__init__`.
-    The method for a frozen dataclass only works in compiled code, which assigns fields without calling `__setattr__`.
     """
     lines = source.split("\n")
     classes = [node for node in ast.parse(source).body if isinstance(node, ast.ClassDef) and _is_plain_dataclass(node)]
@@ -28,7 +27,11 @@ def with_written_inits(source: str) -> str:
         if init is None or not init.parameters:
             continue
         end = max(node.end_lineno or 0 for node in definition.body if isinstance(node, ast.AnnAssign))
-        body = [f"{line}  # type: ignore[misc, unused-ignore]" for line in init.body]  # in case it's frozen
+        is_frozen = (_options_of(definition) or {}).get("frozen")
+        body = [
+            f'object.__setattr__(self, "{name}", {value})' if is_frozen else f"self.{name}{annotation} = {value}"
+            for name, annotation, value in init.assignments
+        ]
         if _has_method(definition, "__post_init__"):
             body.append("self.__post_init__()")
         signature = f"    def __init__(self, {', '.join(init.parameters)}) -> None:"
@@ -39,14 +42,19 @@ def with_written_inits(source: str) -> str:
 def _is_plain_dataclass(definition: ast.ClassDef) -> bool:
     if definition.bases or definition.type_params or _has_method(definition, "__init__"):
         return False
+    options = _options_of(definition)
+    return options is not None and not options.get("kw_only") and options.get("init") is not False
+
+
+def _options_of(definition: ast.ClassDef) -> dict[str | None, object] | None:
+    """Return the arguments of the `dataclass` decorator, or None if the class doesn't have it."""
     for decorator in definition.decorator_list:
         call = decorator if isinstance(decorator, ast.Call) else None
         name = call.func if call else decorator
         if isinstance(name, ast.Name) and name.id == "dataclass":
             keywords = call.keywords if call else []
-            options = {option.arg: getattr(option.value, "value", None) for option in keywords}
-            return not options.get("kw_only") and options.get("init") is not False
-    return False
+            return {option.arg: getattr(option.value, "value", None) for option in keywords}
+    return None
 
 
 def _has_method(definition: ast.ClassDef, name: str) -> bool:
@@ -75,9 +83,9 @@ def _init_of(definition: ast.ClassDef) -> _Init | None:
                 factory = ast.unparse(options["default_factory"])
                 init.parameters.append(f"{name}: {annotation} | None = None")
                 empty = _EMPTY.get(factory, f"({factory})()")
-                init.body.append(f"self.{name}: {annotation} = {empty} if {name} is None else {name}")
+                init.assignments.append((name, f": {annotation}", f"{empty} if {name} is None else {name}"))
                 continue
             value = options["default"]
         init.parameters.append(f"{name}: {annotation}" + ("" if value is None else f" = {ast.unparse(value)}"))
-        init.body.append(f"self.{name} = {name}")
+        init.assignments.append((name, "", name))
     return init

@@ -22,7 +22,7 @@ class Vote:
     label: str = field(init=False)
 
     def __post_init__(self) -> None:
-        self.label = f"{self.src} in term {self.term}"
+        object.__setattr__(self, "label", f"{self.src} in term {self.term}")
 
     def later(self) -> int:
         return self.term + 1
@@ -44,9 +44,11 @@ def loaded(source: str, monkeypatch: pytest.MonkeyPatch) -> Any:
     return module
 
 
-def test_generated_init_matches_dataclass_init(monkeypatch: pytest.MonkeyPatch) -> None:
-    pure, written = (loaded(source, monkeypatch).Vote for source in (HEAD + PLAIN, with_written_inits(HEAD + PLAIN)))
-    assert "__init__" in with_written_inits(HEAD + PLAIN)
+@pytest.mark.parametrize("options", ["slots=True", "frozen=True, slots=True"])
+def test_generated_init_matches_dataclass_init(options: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    plain = HEAD + PLAIN.replace("slots=True", options)
+    pure, written = (loaded(source, monkeypatch).Vote for source in (plain, with_written_inits(plain)))
+    assert "__init__" in with_written_inits(plain)
     for arguments in ({"term": 1}, {"term": 2, "src": "n2", "votes": [1], "names": set()}):
         assert repr(written(**arguments)) == repr(pure(**arguments))
     assert written(1).votes is not written(1).votes
