@@ -7,7 +7,7 @@ from functools import lru_cache
 from time import perf_counter
 from typing import Any, ClassVar, Final, Protocol
 
-from raftsim.base.tiers import PROTOCOL, Tier, tier_flag
+from raftsim.base.tiers import AGENT, PROTOCOL, Tier, tier_flag
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
 from raftsim.bughunt.plans.plan_file import PlanFile
@@ -52,6 +52,10 @@ class Subject(Runnable, Protocol):
     def possible_facts(self) -> Collection[str]:
         """The rare events that this subject could cause."""
 
+    @property
+    def runs_agents(self) -> bool:
+        """Whether it runs in the agent tier, which a flag or its file can select."""
+
     def identity(self) -> dict[str, Any]:
         """Return the values that must match for two sweeps to have the same subject."""
 
@@ -81,6 +85,10 @@ class Swarm:
     @property
     def facts(self) -> Sequence[str]:
         return swarm_of(self.tier).FACTS
+
+    @property
+    def runs_agents(self) -> bool:
+        return self.tier == AGENT
 
     @property
     def possible_facts(self) -> Collection[str]:
@@ -157,6 +165,10 @@ class ScenarioSubject:
     @property
     def possible_facts(self) -> Collection[str]:
         return possible_events(_parsed(self.text, self.file))
+
+    @property
+    def runs_agents(self) -> bool:
+        return _parsed(self.text, self.file).tier == AGENT
 
     @property
     def choices(self) -> Mapping[str, Choice]:

@@ -13,7 +13,7 @@ import click
 from raftsim.base.errors import BAD_INPUT
 from raftsim.base.phrases import counted
 from raftsim.base.report_kinds import REPORT_DATA, data_file
-from raftsim.base.tiers import AGENT, Tier
+from raftsim.base.tiers import Tier
 from raftsim.bughunt.sweep import saved_state, seed_result, sweep_output
 from raftsim.bughunt.sweep.comparison_job import ComparisonJob
 from raftsim.bughunt.sweep.seed_result import FAILED
@@ -175,7 +175,8 @@ def sweep(
     start = time.perf_counter()
     for each in sweeps:
         each.prepare(resume=resume)
-    code = _run(job, sweeps, executor, j, suggests_compile=is_slow and tier != AGENT)
+    has_agents = any(each.subject.runs_agents for each in sweeps)  # Compiling doesn't speed them up.
+    code = _run(job, sweeps, executor, j, suggests_compile=is_slow and not has_agents)
     wall_s = time.perf_counter() - start
     if junit:
         tallies = [(each.subject, each.tally) for each in sweeps]

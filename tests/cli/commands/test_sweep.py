@@ -13,6 +13,7 @@ from raftsim.bughunt.sweep.seed_result import FAILED, VACUOUS, Result
 from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.bughunt.sweep.tally import Tally
 from raftsim.cli.main import main
+from raftsim.cli.printing.compile_hint import compile_hint
 from tests.bughunt.sweep.test_process_pool import CRASH, SHORT
 from tests.cli.terminal import CRASH as SCENARIO
 
@@ -203,3 +204,19 @@ def test_long_sweep_suggests_compiling_once(monkeypatch: pytest.MonkeyPatch, cap
     assert hints.count("Hint: this sweep has about") == 1
     assert hints.endswith("raftsim compile\n")
     assert gc.get_threshold() == thresholds
+
+
+def test_compiling_is_not_suggested_for_a_file_in_the_agent_tier(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
+    monkeypatch.setattr("raftsim.cli.printing.compile_hint._ESTIMATE_AFTER_S", 0.0)
+    monkeypatch.setattr("raftsim.cli.printing.compile_hint._BUILD_S", 1e-9)
+    file = tmp_path / "agents.yaml"
+    file.write_text("name: agents\ntier: agent\nsteps:\n  - until: leader\n")
+    assert main(["sweep", str(file), "-seeds=0..2", "-j=1"]) == 0
+    assert "raftsim compile" not in capsys.readouterr().err
+
+
+def test_compiling_is_only_suggested_if_it_saves_more_time_than_it_takes() -> None:
+    assert compile_hint(elapsed_s=60, seeds_left=180, seeds_per_s=1) == ""
+    assert "10 minutes left" in compile_hint(elapsed_s=60, seeds_left=600, seeds_per_s=1)
