@@ -8,11 +8,13 @@ those, or the start itself, run the real command. plugin.py also forks the agent
 import atexit
 import os
 import shutil
-import subprocess
+import socket
 import sys
 import tempfile
 from functools import cache
 from pathlib import Path
+
+from raftsim.local_cluster.fork_client import ForkServer
 
 _CLIENT = Path(__file__).with_name("client.py")
 # The server outlives the test that happens to start it, so it must not inherit that test's variables.
@@ -29,26 +31,13 @@ def command() -> tuple[str, ...]:
 @cache
 def server_path() -> str:
     """Start the fork server, and return the path of its socket."""
-    # No TemporaryDirectory: multiprocessing forgets `end` in its forks, and they would delete the directory.
+    # No TemporaryDirectory: multiprocessing forgets exit handlers in its forks, and they would delete the directory.
     # The test that starts the server may have a temporary directory that is short-lived, or too deep for a socket.
     directory = tempfile.mkdtemp(prefix="raftsim-forks-", dir="/tmp")
+    atexit.register(shutil.rmtree, directory)
     path = f"{directory}/socket"
-    server = subprocess.Popen(
-        [sys.executable, "-m", "tests.forked.server", path],
-        cwd=Path(__file__).parents[2],
-        env=SERVER_ENVIRONMENT,
-        stdin=subprocess.PIPE,  # the server ends when it is closed
-        stdout=subprocess.PIPE,
-    )
-    assert server.stdin is not None
-    assert server.stdout is not None
-    assert server.stdout.readline() == b"ready\n"
-    server.stdout.close()
-
-    def end() -> None:
-        server.stdin.close()
-        server.wait()
-        shutil.rmtree(directory)
-
-    atexit.register(end)
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as requests:
+        requests.bind(path)
+        server = [sys.executable, "-m", "tests.forked.server", str(requests.fileno())]
+        ForkServer(server, requests, cwd=Path(__file__).parents[2], env=SERVER_ENVIRONMENT)
     return path

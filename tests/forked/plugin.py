@@ -8,7 +8,7 @@ import pytest
 from raftsim.local_cluster import local_node
 from raftsim.local_cluster.local_node import start_agent
 from tests.forked import SERVER_ENVIRONMENT, server_path
-from tests.forked.agents import UNFORKED, fork_agent
+from tests.forked.agents import UNFORKED, start_forked_agent
 
 
 @pytest.hookimpl(wrapper=True)
@@ -25,7 +25,7 @@ def pytest_runtest_protocol(item):
 def _start_agent(arguments, log_fd, ready_fd):
     if _interpreter_settings(os.environ) != _interpreter_settings(SERVER_ENVIRONMENT):
         return start_agent(arguments, log_fd, ready_fd)
-    return fork_agent(server_path, arguments, log_fd, ready_fd)
+    return start_forked_agent(server_path, arguments, log_fd, ready_fd)
 
 
 def _interpreter_settings(environment):
