@@ -7,6 +7,7 @@ from typing import Any
 
 import click
 
+from raftsim.api_client.errors import ApiError
 from raftsim.base.errors import failing
 from raftsim.cli.arguments import cluster_arguments
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, option
@@ -20,6 +21,7 @@ from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.results import INDENT
 from raftsim.cli.printing.tables import escaped, show_json
 from raftsim.cli.printing.terminal import Style, is_terminal, role_style, show
+from raftsim.cli.printing.verdict_output import format_headline, format_next_step
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_lock import on_wait
 from raftsim.local_cluster.destroy import destroy_cluster, servers_of
@@ -28,6 +30,7 @@ from raftsim.local_cluster.faults_in_effect import faults_in_effect
 from raftsim.local_cluster.select_cluster import Purpose, select_name
 from raftsim.local_cluster.server_views import server_views
 from raftsim.local_cluster.state_dir import cluster_dir, existing_cluster
+from raftsim.ops.why.monitor import settled_verdict
 from raftsim.products.registry import ADDRESS_VARIABLES
 
 _STATUS_COLUMNS = {
@@ -136,10 +139,6 @@ def status(*, name: str | None, as_json: bool) -> None:
 
 
 def _show_verdict(local: LocalCluster) -> None:
-    from raftsim.api_client.errors import ApiError  # noqa: PLC0415 - scripts don't need these imports
-    from raftsim.cli.printing.verdict_output import format_headline, format_next_step  # noqa: PLC0415
-    from raftsim.ops.why.monitor import settled_verdict  # noqa: PLC0415
-
     with failing(ApiError):
         verdict = settled_verdict(local)
     print(format_headline(verdict))

@@ -10,6 +10,7 @@ from raftsim.base.errors import Failure
 from raftsim.base.phrases import counted
 from raftsim.cli.arguments.cluster_machine import custom_machine_settings
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.commands.cluster_resize import resizer
 from raftsim.cli.commands.cluster_shared import (
     explain_blocked_bootstrap,
     warn_of_optional_key,
@@ -26,6 +27,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec, is_incomplete
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.destroy import empty_cluster
 from raftsim.local_cluster.live_view import link_live_view
+from raftsim.local_cluster.removed_servers import removed_servers
 from raftsim.local_cluster.select_cluster import Purpose, select_name
 from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_names
 from raftsim.products.programs import adapter_of
@@ -145,8 +147,6 @@ def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalClu
 
 
 def _start_servers(local: LocalCluster) -> list[str]:
-    from raftsim.local_cluster.removed_servers import removed_servers  # noqa: PLC0415 - a new cluster doesn't need it
-
     removed = removed_servers(local)
     for name in removed:
         command = cluster_command(local.directory, "node start", name)
@@ -161,8 +161,6 @@ def _settle_membership(local: LocalCluster, leader: NodeStatus, started: list[st
     outsiders = [node.name for node in plan.nodes if node.name in started and node.id not in members]
     if plan.spec.program or not (outsiders or plan.joining or plan.leaving or plan.deleted):
         return False
-    from raftsim.cli.commands.cluster_resize import resizer  # noqa: PLC0415 - most starts don't need it
-
     changes = resizer(local)
     changes.finish_changes()
     if plan.joining in local.nodes:

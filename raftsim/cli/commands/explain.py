@@ -16,8 +16,7 @@ from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.results import label_style, trace_event
 from raftsim.cli.printing.terminal import styled, wrapped
 from raftsim.ops.logs import timeline_page
-from raftsim.ops.logs.diagnosis import json_output, text_output
-from raftsim.ops.logs.diagnosis.conclusion import Conclusion
+from raftsim.ops.logs.diagnosis import incident_scenario, json_output, text_output
 from raftsim.scenario.verdicts import LABELS
 from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.file import TraceReader
@@ -101,7 +100,7 @@ def _explain_logs(
     logs, conclusions = explain_logs(files, anonymous=anonymize, product=(product or "").lower())
     if report:
         write_new(report, timeline_page.page(logs, conclusions))
-    scenario_text = _scenario_for(conclusions[0]) if scenario and conclusions else ""
+    scenario_text = incident_scenario.scenario(conclusions[0]) if scenario and conclusions else ""
     if scenario and scenario_text:
         write_new(scenario, scenario_text)
     if form:
@@ -145,10 +144,3 @@ def _causes(file: str, event: int) -> Iterator[str]:
     for number in event_numbers:
         yield trace_event(event_line(records[number], names))
     yield wrapped(f"{'':17} {root_cause_text(records[event_numbers[-1]])}")
-
-
-def _scenario_for(conclusion: Conclusion) -> str:
-    # Only -scenario needs the scenario language, which would double this command's startup time.
-    from raftsim.ops.logs.diagnosis import incident_scenario  # noqa: PLC0415
-
-    return incident_scenario.scenario(conclusion)

@@ -13,6 +13,7 @@ from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.arguments.output_files import OutputFiles, announce_report
 from raftsim.cli.arguments.scenario_arguments import do_option
+from raftsim.cli.commands import plan_rehearsal
 from raftsim.cli.printing import plan_output, plan_rehearsal_output, runbook_output
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import command_line
@@ -23,6 +24,7 @@ from raftsim.ops.plan import example_scenarios
 from raftsim.ops.plan.assessment import assess
 from raftsim.ops.plan.example_scenarios import Example
 from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN
+from raftsim.ops.plan.plan_report import write_report
 from raftsim.ops.plan.read_plan import read_plan
 from raftsim.ops.plan.safe_order import suggest as suggest_order
 from raftsim.ops.plan.step_safety import SimulationProgress
@@ -110,8 +112,6 @@ def plan(
     outputs.add("out", out)
     programs = None
     if on:
-        from raftsim.cli.commands import plan_rehearsal  # noqa: PLC0415 - only -on needs local clusters
-
         programs = plan_rehearsal.programs_for(on, loaded)
     with Progress() as progress:
         assess_plan = partial(
@@ -140,8 +140,6 @@ def plan(
             print("\nTo reproduce this failure, run:")
             print(command_line(f"raftsim run {shlex.quote(file)} -seed={seed}"))
     if report is not None:
-        from raftsim.ops.plan.plan_report import write_report  # noqa: PLC0415 - only -report needs HTML
-
         write_report(report, assessment, suggestion.order if suggestion else None, failure)
         announce_report(report, as_json=as_json)
     code = EXIT_CODES[assessment.outcome]
