@@ -4,7 +4,6 @@ from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from math import inf
-from statistics import median_high
 from typing import Final
 
 from raftsim.trace.client_history import OK, UNKNOWN
@@ -93,7 +92,7 @@ def commit_latency(
         if write.called_s >= start_s
         if (outage := _outage_during(write, outages)) is None or outage[1] == write.called_s
     ]
-    return median_high(latencies_s) if latencies_s else None
+    return sorted(latencies_s)[len(latencies_s) // 2] if latencies_s else None
 
 
 def _after_first_election(
