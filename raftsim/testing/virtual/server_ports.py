@@ -88,8 +88,8 @@ class ServerPorts:
         if not self._telemetry:  # Every server is down.
             return
         needed = {START, CRASH}.union(*(telemetry.logged for telemetry in self._telemetry.values()))
-        for kind, observers in world.listeners.items():
-            if kind not in needed and self.observe in observers:  # Only the checkers get some kinds.
+        for topic, observers in world.listeners.items():
+            if topic not in needed and self.observe in observers:  # Only the checkers get some kinds.
                 observers.remove(self.observe)  # Skip most event kinds, because observing them is expensive.
                 self._unobserved.append(observers)
         for name in world.alive:

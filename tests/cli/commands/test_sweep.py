@@ -212,7 +212,7 @@ def test_compiling_is_not_suggested_for_a_file_in_the_agent_tier(
     monkeypatch.setattr("raftsim.cli.printing.compile_hint._ESTIMATE_AFTER_S", 0.0)
     monkeypatch.setattr("raftsim.cli.printing.compile_hint._BUILD_S", 1e-9)
     file = tmp_path / "agents.yaml"
-    file.write_text("name: agents\ntier: agent\nsteps:\n  - until: leader\n")
+    file.write_text("name: agents\ntier: agent\nsteps:\n  - run: 1s\n")
     assert main(["sweep", str(file), "-seeds=0..2", "-j=1"]) == 0
     assert "raftsim compile" not in capsys.readouterr().err
 
