@@ -4,7 +4,7 @@ DIRECTORY/agent.json    the configuration
 DIRECTORY/agent.log     the output from every run
 DIRECTORY/pid           the process ID
 DIRECTORY/powered-off   the ID of the last process that lost power (see `ClusterNode.power_off`)
-DIRECTORY/removed       exists if a recovery erased the record of the server's removal, until the server starts again
+DIRECTORY/removed       marks a server that an operator has removed (see removed_servers.py)
 """
 
 import json
@@ -102,7 +102,7 @@ class ClusterNode:
 
     @property
     def removal_path(self) -> Path:
-        """The file that marks a stopped server as removed on request, once the log no longer does."""
+        """The file that marks the server as removed by an operator (see removed_servers.py)."""
         return self.directory / "removed"
 
     @property

@@ -120,7 +120,11 @@ class Resizer:
 
     def _request_removal(self, node: NodePlan) -> None:
         """Return once the server is proven not to be a member."""
-        outcome, reason = self._send(removal_request(replace(node, id=self._id_of(node))))
+        request, term = removal_request(replace(node, id=self._id_of(node))), self._leader().term
+        outcome, reason = self._send(request)
+        with suppress(ClusterError):  # Without a leader, the first outcome stands.
+            if outcome is not Outcome.OK and self._leader().term > term:  # The leader had just lost its majority.
+                outcome, reason = self._send(request)
         if outcome is Outcome.REFUSED and NOT_IN_CONFIGURATION not in reason:
             self._save(replace(self._cluster.plan, leaving=""))
             raise ClusterError(f"can't remove {node.name}: {reason}")

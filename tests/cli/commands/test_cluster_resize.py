@@ -138,6 +138,19 @@ def test_remaining_servers_bootstrap_again_once_all_are_wiped():
     wait_until(lambda: column("membership") == {"n2": "voter", "n3": "voter"})
 
 
+@pytest.mark.integration
+def test_leader_that_was_just_isolated_is_removed_by_the_next_one():
+    local = start(3)
+    old = local.select("leader").plan.name
+
+    def isolate_on_request(server, _):
+        if server.plan.name == old:
+            local.isolate(old)
+
+    Resizer(local, isolate_on_request).remove(old)
+    assert [*column("membership").values()] == ["voter", "voter"]
+
+
 def test_stopped_cluster_is_not_changed():
     start(1)
     ok("stop")
