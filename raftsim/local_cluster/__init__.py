@@ -5,6 +5,7 @@
 - `destroy.py`: stops and deletes a cluster whose files may be corrupt
 - `cluster_spec.py` and `stored_cluster_id.py`: node names, IDs, ports, and directories
 - `local_node.py`: one node's files and process
+- `forked_node.py` and `fork_client.py`: a node whose server is forked from a warm process, for the live fixture
 - `product_node.py` and `relay.py`: a node that runs another product's server, and the relay that injects link faults
 - `credentials.py`, `gossip_key.py`, and `certificates.py`: tokens, keys, and TLS
 - `cluster_status.py`, `server_views.py`, and `status_changes.py`: the current status, and changes to it
