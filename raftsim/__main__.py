@@ -15,8 +15,10 @@ def main() -> int:
     """Run the command line in a process of its own. Most commands would spend most of their time on imports."""
     if _EAGER_COMMANDS.isdisjoint(sys.argv[1:]):
         defer_imports()
-    from raftsim.cli import main as command_line  # noqa: PLC0415 - this has to follow `defer_imports`
+    from raftsim.cli import main as command_line  # noqa: PLC0415 - these have to follow `defer_imports`
+    from raftsim.cli.signals import repeat_lost_interrupts  # noqa: PLC0415
 
+    repeat_lost_interrupts()
     code = command_line.main()
     if is_deferring():  # No user's code was loaded, so no finalizer needs the slow collection at exit.
         gc.freeze()

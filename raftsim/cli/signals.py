@@ -2,11 +2,15 @@
 
 import signal
 import sys
+import threading
+from _thread import interrupt_main
 from collections.abc import Iterator
-from contextlib import contextmanager
-from typing import NoReturn
+from contextlib import contextmanager, suppress
+from typing import Final, NoReturn
 
 from raftsim.base import system
+
+_REPEAT_AFTER_S: Final = 0.01
 
 
 @contextmanager
@@ -33,3 +37,26 @@ def unwind_on_signals() -> None:
 
     for number in set(system.TERMINATION_SIGNALS) - {signal.SIGINT}:
         signal.signal(number, exit_on_signal)
+
+
+def repeat_lost_interrupts() -> None:
+    """Deliver a Ctrl-C again if Python discards it, as it does in a finalizer and at the end of every import."""
+    previous_hook = sys.unraisablehook
+
+    def hook(unraisable: sys.UnraisableHookArgs) -> None:
+        if not issubclass(unraisable.exc_type, KeyboardInterrupt):
+            previous_hook(unraisable)
+            return
+        timer = threading.Timer(_REPEAT_AFTER_S, _interrupt_main_thread)  # The hook would discard it too.
+        timer.daemon = True
+        with suppress(RuntimeError):  # The process is already exiting.
+            timer.start()
+
+    sys.unraisablehook = hook
+
+
+def _interrupt_main_thread() -> None:
+    if system.IS_WINDOWS:
+        interrupt_main()
+    else:  # Only a real signal ends a blocking call.
+        signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)

@@ -24,6 +24,22 @@ def interrupt(self, *args):
 socket.SocketIO.__init__ = interrupt
 sys.exit(main())
 """
+# Python discards an exception from a finalizer, such as the one that runs at the end of each import.
+INTERRUPT_FINALIZER = """
+import socket, sys, time
+from raftsim.__main__ import main
+
+class Interrupted:
+    def __del__(self):
+        raise KeyboardInterrupt
+
+def interrupt(self, *args):
+    Interrupted()
+    time.sleep(1000)
+
+socket.SocketIO.__init__ = interrupt
+sys.exit(main())
+"""
 
 
 @pytest.mark.parametrize(("command", "path"), [("var list", "/v1/vars"), ("monitor", "/v1/agent/monitor")])
@@ -42,9 +58,10 @@ def test_ctrl_c_prints_nothing(stub: Stub, command: str, path: str) -> None:
     assert process.returncode == 130
 
 
-def test_ctrl_c_in_a_constructor_prints_nothing(stub):
+@pytest.mark.parametrize("program", [INTERRUPT_CONSTRUCTOR, INTERRUPT_FINALIZER], ids=["constructor", "finalizer"])
+def test_ctrl_c_at_an_awkward_moment_prints_nothing(stub, program):
     done = subprocess.run(
-        [sys.executable, "-c", INTERRUPT_CONSTRUCTOR, "var", "list"],
+        [sys.executable, "-c", program, "var", "list"],
         capture_output=True,
         env=environment(NOMAD_ADDR=stub.address),
         text=True,
