@@ -331,12 +331,12 @@ class LocalCluster:
                 self.plan = replace(self.plan, joining=added.name)
             node = self.nodes[added.name] = self._make_node(added, self.directory / added.name)
             try:
+                self.plan.save(self.directory)  # first, because a start writes the missing files of a planned node
                 self._write_config(node)
                 if raft_protocol:
                     node.configure({"server.raft_protocol": raft_protocol})
                 if not self.plan.spec.program:
                     node.write_id()
-                self.plan.save(self.directory)
                 prepare()
             except OSError as error:
                 raise ClusterError(f"{error.filename or self.directory}: {error.strerror}") from None
@@ -573,6 +573,9 @@ class LocalCluster:
         return node
 
     def _start(self, nodes: Sequence[ClusterNode]) -> None:
+        for node in nodes:
+            with suppress(OSError):  # The mark needs a directory. Writing the configuration reports any error.
+                node.directory.mkdir(exist_ok=True)
         with marked(nodes, CHANGING_STATE):
             self._launch(nodes)
 

@@ -134,6 +134,16 @@ def test_move_that_is_not_in_the_plan_is_undone():
     assert cluster.nodes["n1"].read_config()["ports"]["rpc"] == load_plan(cluster.directory).nodes[0].rpc_port
 
 
+def test_new_server_only_gets_files_once_it_is_in_the_plan():
+    cluster = create(nodes=1)
+    cluster.start()
+    kill_in(Plan, "save", cluster.add)
+    assert not (cluster.directory / "n2").exists()
+    kill_in(ClusterNode, "write_config", cluster.add)
+    assert cluster.start() == ["n2"]
+    assert cluster.status()[1].raft["id"] == load_plan(cluster.directory).nodes[1].id
+
+
 def test_start_finishes_a_wipe():
     cluster = create(nodes=1)
     cluster.start()
