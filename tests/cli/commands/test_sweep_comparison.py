@@ -87,6 +87,13 @@ def test_each_row_has_a_command_that_replays_its_worst_seed(sweep, replayed):
             assert replayed(figure["replay"])["figures"][f"{name}_s"] == figure["worst_s"]
 
 
+def test_narrow_terminal_gets_two_tables(sweep, monkeypatch):
+    for module in ("breakdown_table", "fitted_table"):
+        monkeypatch.setattr(f"raftsim.cli.printing.{module}.terminal_width", lambda: 80)
+    rows = re.findall(r"^4 +5 +\[1s, 2s\] .*", sweep(FAILOVER, SIZES, TIMEOUTS, "-seeds=0..0"), re.MULTILINE)
+    assert [len(row) <= 80 for row in rows] == [True, True]
+
+
 def test_row_equals_the_sweep_of_its_values(sweep):
     rows = sweep(FAILOVER, SIZES, "-seeds=3..6", "-json", "-j=2")["comparison"]["rows"]
     alone = sweep(FAILOVER, "-set=cluster.nodes=5", "-seeds=3..6", "-json")
