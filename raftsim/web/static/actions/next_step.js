@@ -28,7 +28,8 @@ export function suggestion(verdict, isLive) {
     return { advice, actions: [{ label: "Add a voter", step: { join: 1 } }] };
   }
   const { label, text, command, actions, choices = [] } = next;
-  const needsTerminal = !isLive && [next, ...choices].some((step) => step.actions.some(({ kind }) => kind === "command"));
+  const kinds = [next, ...choices].flatMap((step) => step.actions.map(({ kind }) => kind));
+  const needsTerminal = !isLive && kinds.includes("command");
   if (needsTerminal || !(actions.length || choices.length)) return { advice: text, command, actions: [] };
   if (choices.length) return { advice: CHOOSE, actions: [{ label, step: { [NEXT]: label } }] };
   // A member that's down can also be removed, as long as the others can commit that.
