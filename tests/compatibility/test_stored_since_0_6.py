@@ -61,11 +61,12 @@ def current_faults() -> list[Any]:
     return faults_in(json.loads(raftsim("cluster", "status", "-name=stored", "-json")))
 
 
-@pytest.mark.usefixtures("cluster_dir")
-def test_injected_faults_are_listed(commit: Path) -> None:
+def test_injected_faults_are_listed(commit: Path, cluster_dir: Path) -> None:
     """An unreadable file is treated as having no faults, so only this comparison reveals a format change."""
     stored = faults_in(read(commit / "faults/status.json"))
     assert {fault["kind"] for fault in stored} == {"isolate", "link", "disk", "clock", "slow"}
+    for path in cluster_dir.glob("*/pid"):  # They date the faults to another boot, with which those have ended.
+        path.unlink()
     assert has_all_of(current_faults(), stored)
 
 
