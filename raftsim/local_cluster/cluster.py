@@ -65,6 +65,7 @@ from raftsim.local_cluster.history import was_member
 from raftsim.local_cluster.interrupted_changes import (
     CHANGING_STATE,
     WIPING,
+    end_unrecorded_process,
     finish_changes,
     is_marked,
     marked,
@@ -659,8 +660,11 @@ class LocalCluster:
         This can be nested. Don't ask the cluster's owner to restart a node meanwhile, because it needs the lock.
         """
         with cluster_lock(self.directory) as is_outermost:
-            if is_outermost and not self.is_tied and (plan := load_plan(self.directory)) != self.plan:
-                self.adopt(plan)
+            if is_outermost and not self.is_tied:
+                if (plan := load_plan(self.directory)) != self.plan:
+                    self.adopt(plan)
+                for node in self.nodes.values():
+                    end_unrecorded_process(node)
             yield
 
 

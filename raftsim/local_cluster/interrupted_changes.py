@@ -8,7 +8,9 @@ from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
-from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.agent.process import DEAD
+from raftsim.base import system
+from raftsim.local_cluster.local_node import KILL_WAIT_S, ClusterNode, launched_agents
 
 CHANGING_STATE: Final = "starting-or-stopping"
 WIPING: Final = "wiping"
@@ -30,6 +32,16 @@ def marked(nodes: Collection[ClusterNode], change: str) -> Iterator[None]:
 
 def is_marked(node: ClusterNode, change: str) -> bool:
     return (node.directory / change).exists()
+
+
+def end_unrecorded_process(node: ClusterNode) -> None:
+    """Kill a server whose launcher died before it wrote the PID file, so that one that looks stopped really is."""
+    if is_marked(node, CHANGING_STATE) and node.state() == DEAD:
+        for process in launched_agents(node.directory.parent, node.plan.name):
+            if process != node.process():  # One that has lost power is recorded, and stays.
+                process.signal(system.SIGKILL)
+                process.wait(KILL_WAIT_S)
+        node.await_orphan()  # It may not have had its command line yet.
 
 
 def finish_changes(node: ClusterNode) -> None:

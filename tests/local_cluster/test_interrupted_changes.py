@@ -11,7 +11,7 @@ from math import inf
 import pytest
 
 from raftsim.agent.process import RUNNING
-from raftsim.local_cluster import destroy, node_faults
+from raftsim.local_cluster import destroy, local_node, node_faults
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_lock import cluster_lock
 from raftsim.local_cluster.cluster_spec import ClusterSpec, Plan, load_plan
@@ -125,6 +125,20 @@ def test_start_restarts_a_server_that_was_left_starting(monkeypatch):
     kill_in(ClusterNode, "await_ready", cluster.start)
     assert cluster.start() == ["n1"]
     assert cluster.nodes["n1"].state() == RUNNING
+
+
+@pytest.mark.unforked
+def test_stop_ends_a_server_whose_process_was_never_recorded():
+    cluster = create(nodes=1)
+    kill_in(local_node, "write_atomically", cluster.start)
+    child = cluster.nodes["n1"]._child
+    child.send_signal(signal.SIGSTOP)
+    try:
+        LocalCluster.open(cluster.directory).stop()
+        assert child.poll() == -signal.SIGKILL
+    finally:
+        child.kill()
+        child.wait()
 
 
 def test_move_that_is_not_in_the_plan_is_undone():
