@@ -25,12 +25,13 @@ def fault(request: HttpRequest, info: ServerInfo) -> HttpResponse:
     faults = _allowed_faults(request, info)
     headers = {}
     if request.method == "PUT":
-        sections, before_s = decode_body(request, "raftsim.Fault"), faults.clock.now()
+        sections = decode_body(request, "raftsim.Fault")
+        before_s = faults.clock.now() if "clock" in sections else None
         try:
             faults.change(sections)
         except ValueError as error:
             raise HttpError(400, str(error)) from None
-        if "clock" in sections:
+        if before_s is not None:
             headers[CLOCK_JUMP] = f"{faults.clock.now() - before_s:.3f}"
     return json_response(request, {**faults.report(), "active": faults.active()}, headers)
 
