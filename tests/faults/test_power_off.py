@@ -6,7 +6,6 @@ from functools import partial
 import pytest
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
-from raftsim.base.log_markers import STARTING
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.faults.kinds.processes import PowerOff
@@ -151,7 +150,7 @@ def test_live_server_is_silent_and_its_process_never_runs_again(local):
     log = node.log_path.read_text()
     local.restart("n1")
     assert (old.state(), node.state()) == (DEAD, RUNNING)
-    assert STARTING in node.log_path.read_text().removeprefix(log).splitlines()[0]
+    assert node.log_path.read_text().removeprefix(log).startswith("==> Loaded configuration")
 
     local.pause("n1")
     assert node.state() == PAUSED
