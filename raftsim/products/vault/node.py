@@ -9,6 +9,8 @@ import re
 import time
 from collections.abc import Mapping
 from datetime import datetime
+from http import HTTPStatus
+from http.client import HTTPException
 from pathlib import Path
 from threading import Lock
 from types import MappingProxyType
@@ -237,6 +239,10 @@ class Vault(RegisteredNode):
     def _write(self, key: str, value: str, version: int | None, timeout_s: float) -> int:
         body = {"data": {"value": value}, "options": {} if version is None else {"cas": version}}
         status, content = self.request("POST", f"{endpoints.SECRET_DATA}/{key}", body, timeout_s)
+        if status == HTTPStatus.TEMPORARY_REDIRECT:
+            # A standby also redirects after a forwarded request has failed, which may be after the write committed.
+            # So this isn't a refusal, and following the redirect could apply the write twice.
+            raise HTTPException(f"{self.plan.name} is a standby, and couldn't reach the active server (307)")
         return 0 if status == 400 and b"check-and-set" in content else int(decoded(status, content)["data"]["version"])
 
     def _read_log(self) -> tuple[str, int]:

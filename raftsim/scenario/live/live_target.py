@@ -252,12 +252,15 @@ class LiveTarget:
     def _poll(self) -> None:
         """Poll the status of all servers in parallel.
 
-        If there's a new leader, poll again, because its followers may have responded before they heard from it.
+        If there's a new leader, poll again, because its followers may have responded before they heard from it. Do the
+        same if a running leader didn't respond, because a busy machine can delay one response past its timeout.
         """
-        for _ in range(2):
+        for _ in range(3):
             before = _ready_leaders(self._statuses)
             self._read_statuses()
-            if _ready_leaders(self._statuses) <= before:
+            silent = (self._cluster.nodes.get(name) for name, _ in before if self._statuses[name] is None)
+            is_late = any(node is not None and node.state() == RUNNING for node in silent)
+            if not is_late and _ready_leaders(self._statuses) <= before:
                 break
         if any(not hold.over for hold in self.faults.holds):
             self.faults.fault_state.refresh()

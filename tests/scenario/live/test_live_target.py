@@ -32,6 +32,17 @@ def test_followers_are_repolled_after_a_leader_change() -> None:
     LiveTarget._poll(target)  # reads once, since the leader is known
 
 
+@pytest.mark.parametrize(("state", "expected"), [(RUNNING, {"ready": True, "term": 1}), (PAUSED, None)])
+def test_running_leader_is_not_lost_after_one_late_response(state, expected) -> None:
+    leading = {"ready": True, "term": 1}
+    answers = iter([None, leading, leading])
+    target = SimpleNamespace(_statuses={"n1": leading}, faults=SimpleNamespace(holds=[]))
+    target._cluster = SimpleNamespace(nodes={"n1": SimpleNamespace(state=lambda: state)})
+    target._read_statuses = lambda: target._statuses.update(n1=next(answers))
+    LiveTarget._poll(target)
+    assert target._statuses["n1"] == expected
+
+
 def test_discarded_statuses_are_polled_again() -> None:
     target = LiveTarget.__new__(LiveTarget)
     target._cluster = SimpleNamespace(nodes={"n1": None}, plan=SimpleNamespace(spec=SimpleNamespace(program="")))

@@ -247,6 +247,13 @@ def test_write_is_only_resent_if_it_was_not_forwarded(programs, tmp_path, error,
     assert request_from_product(node, Command(put_command("default", "k", {"value": "v"}, None, 1))).kind == kind
 
 
+def test_write_that_a_vault_standby_redirects_may_have_been_forwarded(programs, tmp_path):
+    node = cluster_of(programs / "vault", tmp_path).nodes["n1"]
+    node.send = lambda *_: (307, b"")
+    outcome = request_from_product(node, Command(put_command("default", "k", {"value": "v"}, None, 1)))
+    assert (outcome.kind, outcome.reason) == ("unknown", "n1 is a standby, and couldn't reach the active server (307)")
+
+
 def test_consul_server_never_queries_the_default_address(programs, tmp_path):
     program = tmp_path / "consul"
     program.write_text(f'{(programs / "consul-1.22").read_text()}echo "address: $CONSUL_HTTP_ADDR"\n')
