@@ -6,6 +6,7 @@ from urllib.parse import quote
 
 from raftsim.base.phrases import counted
 from raftsim.report import breakdown_section, distribution_section, widgets
+from raftsim.report.breakdown_text import row_label
 from raftsim.report.html import Child, Html, tag
 from raftsim.report.html_document import html_document, kind, sign
 from raftsim.report.sweep_result import ComparisonResult, SweepFailure, SweepResult
@@ -26,14 +27,19 @@ def index(sweep: SweepResult, reports: Mapping[int, str], labels: Mapping[str, s
     return _page([sweep], _failure_section(failures), figures, caveat, *_vary_sections(sweep), _coverage(sweep, labels))
 
 
-def comparison_index(result: ComparisonResult) -> str:
-    """Render the report of a sweep that compared the values in `-set`."""
+def comparison_index(result: ComparisonResult, reports: Sequence[Mapping[int, str]]) -> str:
+    """Render the report of a sweep that compared the values in `-set`. `reports` has each design's report files."""
     designs, comparison = result["designs"], result["comparison"]
     shared = [setting for setting in designs[0]["set"] if setting.partition("=")[0] not in comparison["keys"]]
+    failures = [
+        _failure(failure, files.get(failure["first_seed"]), f" in #{number}, {row_label(comparison, row)}")
+        for number, (design, row, files) in enumerate(zip(designs, comparison["rows"], reports, strict=True), 1)
+        for failure in design["failures"]
+    ]
     return _page(
         designs,
         breakdown_section.render(comparison, result["subject"], shared),
-        _failure_section([_failure(failure, None) for design in designs for failure in design["failures"]]),
+        _failure_section(failures),
         *(section for design in designs for section in _vary_sections(design)),
     )
 
@@ -97,14 +103,14 @@ def _unfinished(sweep: SweepResult) -> int:
     return last - first + 1 - sweep["done"]
 
 
-def _failure(failure: SweepFailure, report: str | None) -> Html:
+def _failure(failure: SweepFailure, report: str | None, where: str = "") -> Html:
     verdict, label = VERDICTS[failure["verdict"]]
     seed = failure["first_seed"]
     return tag(
         "li",
         tag("h3", tag("span", f"{sign(verdict)} {label}", class_=kind(verdict)), f" {failure['failed_check']}"),
         tag("p", failure["text"], class_="reason"),
-        tag("p", f"{counted(failure['count'], 'seed')} (lowest: {seed}):", class_="aside"),
+        tag("p", f"{counted(failure['count'], 'seed')}{where} (lowest: {seed}):", class_="aside"),
         tag("code", failure["replay"], class_="replay"),
         None if report is None else tag("p", tag("a", f"View the report for seed {seed}", href=quote(report))),
     )

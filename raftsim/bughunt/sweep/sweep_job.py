@@ -78,12 +78,8 @@ class SweepJob:
         return len(self.seeds) - len(self.tally.done)
 
     @property
-    def elapsed_s(self) -> float:
-        return time.monotonic() - self._started_at
-
-    @property
     def seeds_per_s(self) -> float:
-        return (len(self.tally.done) - self._resumed_seeds) / max(self.elapsed_s, 0.001)
+        return (len(self.tally.done) - self._resumed_seeds) / max(time.monotonic() - self._started_at, 0.001)
 
     def add(self, result: Result) -> None:
         """Count a result, and save it if `keep` selects it."""

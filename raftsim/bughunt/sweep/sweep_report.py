@@ -2,9 +2,9 @@
 
 import os
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
+from itertools import zip_longest
 from pathlib import Path
 from typing import Final
 
@@ -18,17 +18,18 @@ from raftsim.bughunt.sweep.subjects import EXCEPTION, ScenarioSubject, Swarm
 from raftsim.bughunt.sweep.sweep_output import LABELS
 from raftsim.report.report_files import save_report, write_report
 from raftsim.report.report_model import Run
-from raftsim.report.sweep_page import index
-from raftsim.report.sweep_result import SweepResult
+from raftsim.report.sweep_page import comparison_index, index
+from raftsim.report.sweep_result import ComparisonResult, SweepResult
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.run_options import RunOptions
 
 REPORT_LIMIT: Final = 20  # matches the number of failures that the terminal shows
 
 
-def endangered_reports(file: str, paths: Iterable[Path], seeds: range) -> Iterator[tuple[Path, FileKind]]:
+def endangered_reports(file: str, paths: Iterable[Path], seeds: range, designs: int) -> Iterator[tuple[Path, FileKind]]:
     """Yield the `paths` that a failure's report could write, each with the kind that it would write."""
-    pattern = re.compile(rf"{re.escape(Path(file).stem)}-seed-(0|[1-9][0-9]*)\.(html|json)")
+    prefixes = "|".join(map(re.escape, _prefixes(file, designs)))
+    pattern = re.compile(rf"(?:{prefixes})-seed-(0|[1-9][0-9]*)\.(html|json)")
     for path in paths:
         if (match := pattern.fullmatch(path.name)) and int(match[1]) in seeds:
             yield path, REPORT_PAGE if match[2] == "html" else REPORT_DATA
@@ -39,18 +40,49 @@ def write_sweep_report(file: str, subject: Swarm | ScenarioSubject, result: Swee
 
     `result` is the sweep's result in the format that `-json` prints.
     """
-    path = Path(file)
-    seeds = [
-        failure["first_seed"] for failure in result["failures"][:REPORT_LIMIT] if failure["failed_check"] != EXCEPTION
-    ]
-    names = {seed: f"{path.stem}-seed-{seed}.html" for seed in seeds}
-    if seeds:
-        with processes(min(os.cpu_count() or 1, len(seeds))) as pool:
-            for seed, run in zip(seeds, pool.map(partial(_run_seed, subject), seeds), strict=True):
-                REPORT_PAGE.check(path.with_name(names[seed]))
-                write_report(str(path.with_name(names[seed])), [run])
-    save_report(file, index(result, names, LABELS), result)
-    return [path.with_name(name) for name in names.values()]
+    names = _write_failures(file, [subject], [result])
+    save_report(file, index(result, names[0], LABELS), result)
+    return _paths(file, names)
+
+
+def write_comparison_report(file: str, subjects: Sequence[ScenarioSubject], result: ComparisonResult) -> list[Path]:
+    """Like `write_sweep_report`, for a sweep that compared the values in `-set`."""
+    names = _write_failures(file, subjects, result["designs"])
+    save_report(file, comparison_index(result, names), result)
+    return _paths(file, names)
+
+
+def _prefixes(file: str, designs: int) -> list[str]:
+    stem = Path(file).stem
+    return [stem] if designs == 1 else [f"{stem}-design-{row}" for row in range(1, designs + 1)]
+
+
+def _paths(file: str, names: Sequence[Mapping[int, str]]) -> list[Path]:
+    return [Path(file).with_name(name) for by_seed in names for name in by_seed.values()]
+
+
+def _write_failures(
+    file: str, subjects: Sequence[Swarm | ScenarioSubject], results: Sequence[SweepResult]
+) -> list[dict[int, str]]:
+    """Write the failures' reports, and return each design's file names by seed."""
+    failures = (
+        [(design, each["first_seed"]) for each in result["failures"] if each["failed_check"] != EXCEPTION]
+        for design, result in enumerate(results)
+    )
+    # The designs take turns, so that one with many failures doesn't use up the limit.
+    runs = [run for turn in zip_longest(*failures) for run in turn if run is not None][:REPORT_LIMIT]
+    prefixes = _prefixes(file, len(subjects))
+    names: list[dict[int, str]] = [{} for _ in subjects]
+    if not runs:
+        return names
+    with processes(min(os.cpu_count() or 1, len(runs))) as pool:
+        pages = pool.map(_run_seed, [subjects[design] for design, _ in runs], [seed for _, seed in runs])
+        for (design, seed), page in zip(runs, pages, strict=True):
+            path = Path(file).with_name(f"{prefixes[design]}-seed-{seed}.html")
+            REPORT_PAGE.check(path)
+            write_report(str(path), [page])
+            names[design][seed] = path.name
+    return names
 
 
 def _run_seed(subject: Swarm | ScenarioSubject, seed: int) -> Run:

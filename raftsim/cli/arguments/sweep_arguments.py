@@ -9,7 +9,7 @@ from typing import Final
 
 import click
 
-from raftsim.base.errors import Failure
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.base.quoting import quoted
 from raftsim.base.tiers import AGENT, PROTOCOL, Tier
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
@@ -70,15 +70,19 @@ def load_designs(
     if (runs := len(designs) * len(seeds)) > MAX_COMPARED_RUNS:
         reason = f"a comparison is limited to {MAX_COMPARED_RUNS:,} runs, and {len(designs)} designs need {runs:,}"
         click.get_current_context().fail(f"-seeds: {reason}")
-    subjects = []
+    subjects: dict[str, ScenarioSubject] = {}  # by their text
     for settings in designs:
         try:
             subject = load(settings)
         except Failure as error:
             raise Failure(f"With{override_flags('', settings)}:\n{error.message}", error.hint, error.code) from None
         assert isinstance(subject, ScenarioSubject)
-        subjects.append(subject)
-    return subjects
+        if same := subjects.get(subject.text):  # Otherwise, a row would be labeled with a value that it didn't use.
+            one, other = (override_flags("", each.settings).strip() for each in (same, subject))
+            hint = "Each -set replaces what earlier ones put under its key, so give the enclosing key first."
+            raise Failure(f"-set: two combinations give the same scenario:\n  {one}\n  {other}", hint, BAD_INPUT)
+        subjects[subject.text] = subject
+    return list(subjects.values())
 
 
 def parse_seeds(text: str) -> range:

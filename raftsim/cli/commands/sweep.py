@@ -18,7 +18,7 @@ from raftsim.bughunt.sweep import saved_state, seed_result, sweep_output
 from raftsim.bughunt.sweep.comparison_job import ComparisonJob
 from raftsim.bughunt.sweep.seed_result import FAILED
 from raftsim.bughunt.sweep.sweep_job import SweepJob, open_executor
-from raftsim.bughunt.sweep.sweep_report import endangered_reports, write_sweep_report
+from raftsim.bughunt.sweep.sweep_report import endangered_reports, write_comparison_report, write_sweep_report
 from raftsim.cli.arguments import (
     machine_arguments,
     scenario_arguments,
@@ -29,7 +29,7 @@ from raftsim.cli.arguments.machine_arguments import machine_option
 from raftsim.cli.arguments.output_files import OutputFiles, announce_file, announce_report
 from raftsim.cli.arguments.scenario_arguments import mutant_option, tier_option
 from raftsim.cli.arguments.sweep_arguments import load_designs, load_subject, parse_designs, parse_seeds
-from raftsim.cli.printing.compile_hint import compile_hint
+from raftsim.cli.printing.compile_hint import Pace
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.sweep_summary import comparison_lines, summary_lines
 from raftsim.cli.printing.tables import show_json
@@ -37,8 +37,6 @@ from raftsim.cli.printing.terminal import show
 from raftsim.cli.process_setup import wants_compiled_build
 from raftsim.compiled import import_hook
 from raftsim.local_cluster.state_dir import state_dir
-from raftsim.report.report_files import save_report
-from raftsim.report.sweep_page import comparison_index
 from raftsim.scenario.library import scenario_files
 
 PASS: Final = 0
@@ -112,10 +110,7 @@ _NAMED_RESULTS: Final = 20
     dest="page",
     value="FILE",
     default="",
-    help=(
-        "Write an HTML report to FILE, which must end in .html. Unless the sweep compares values, a report for each "
-        "distinct failure is written next to it."
-    ),
+    help="Write an HTML report to FILE, which must end in .html, and one for each distinct failure next to it.",
 )
 @option("junit", value="FILE", default="", help="Write the results to FILE in JUnit format.")
 def sweep(
@@ -185,14 +180,14 @@ def sweep(
     if isinstance(job, ComparisonJob):
         comparison = job.plain(wall_s)
         _show(comparison, comparison_lines(sweeps, comparison), as_json=as_json)
-        if page:
-            save_report(page, comparison_index(comparison), comparison)
+        failure_pages = write_comparison_report(page, compared, comparison) if page else []
     else:
         document = sweep_output.plain(target, seed_range, job.tally, wall_s)
         _show(document, summary_lines(job, document), as_json=as_json)
-        for failure_page in write_sweep_report(page, target, document) if page else ():
-            announce_file("failure report", failure_page)
-            announce_file(REPORT_DATA.label, data_file(failure_page))
+        failure_pages = write_sweep_report(page, target, document) if page else []
+    for failure_page in failure_pages:
+        announce_file("failure report", failure_page)
+        announce_file(REPORT_DATA.label, data_file(failure_page))
     if folder:
         for each in sweeps:
             announce_file(saved_state.STATE.label, each.folder.path / saved_state.FILE)
@@ -215,7 +210,7 @@ def _check_outputs(subject: str, sweeps: Sequence[SweepJob], *, keep: str, page:
     outputs.add("junit", junit)
     if page:
         outputs.add_report(page)
-        for path, kind in endangered_reports(page, outputs.paths_in(Path(page).parent), sweeps[0].seeds):
+        for path, kind in endangered_reports(page, outputs.paths_in(Path(page).parent), sweeps[0].seeds, len(sweeps)):
             outputs.add_derived("report", path, kind)
     for files in (each.folder for each in sweeps):
         for path, kind in files.endangered_files(outputs.paths_in(files.path), keeps_results=keep != "none"):
@@ -237,6 +232,8 @@ def _run(
     Returns 0 if the sweep finished, or the exit code if it stopped early.
     """
 
+    pace = Pace()
+
     def show_progress() -> None:
         nonlocal suggests_compile
         failures = counted(sum(each.tally.count(FAILED) for each in sweeps), "failure")
@@ -244,7 +241,7 @@ def _run(
         rate = sum(each.seeds_per_s for each in sweeps)
         unit = "runs" if len(sweeps) > 1 else "seeds"
         progress.show(f"{done:,} of {done + left:,} {unit}, {failures}, {rate:.1f} {unit}/s")
-        if suggests_compile and (hint := compile_hint(sweeps[0].elapsed_s, left, rate)):
+        if suggests_compile and (hint := pace.hint(time.monotonic(), left)):
             progress.hint(hint, even_if_piped=True)  # Long sweeps often write to a log.
             suggests_compile = False
 

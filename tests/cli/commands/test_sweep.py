@@ -13,7 +13,7 @@ from raftsim.bughunt.sweep.seed_result import FAILED, VACUOUS, Result
 from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.bughunt.sweep.tally import Tally
 from raftsim.cli.main import main
-from raftsim.cli.printing.compile_hint import compile_hint
+from raftsim.cli.printing.compile_hint import Pace, compile_hint
 from tests.bughunt.sweep.test_process_pool import CRASH, SHORT
 from tests.cli.terminal import CRASH as SCENARIO
 
@@ -220,3 +220,9 @@ def test_compiling_is_not_suggested_for_a_file_in_the_agent_tier(
 def test_compiling_is_only_suggested_if_it_saves_more_time_than_it_takes() -> None:
     assert compile_hint(elapsed_s=60, seeds_left=180, seeds_per_s=1) == ""
     assert "10 minutes left" in compile_hint(elapsed_s=60, seeds_left=600, seeds_per_s=1)
+
+
+def test_remaining_time_does_not_include_the_start_of_the_workers() -> None:
+    pace = Pace()
+    assert pace.hint(now_s=30, seeds_left=1220) == ""
+    assert "10 minutes left" in pace.hint(now_s=40, seeds_left=1200)

@@ -143,6 +143,19 @@ def test_run_that_fails_after_its_last_step_keeps_its_figures(sweep):
     assert (row["not_passed"], row["figures"]["no_leader"]["unfinished"]) == (2, 0)
 
 
+def test_each_design_gets_a_report_on_its_failure(sweep):
+    flags = ("-set=cluster.nodes=3,4,5", "-seeds=2..3", "-report=x.html")
+    text = "steps: [until: {leader: one}]\nexpect: {voters: 4}"
+    sweep(text, *flags, code=1)
+    page = Path("x.html").read_text()
+    assert re.findall(r'<a href="(x-.+?)"', page) == ["x-design-1-seed-2.html", "x-design-3-seed-2.html"]
+    assert "2 seeds in #3, cluster.nodes=5 (lowest: 2)" in page
+    (run,) = json.loads(Path("x-design-3-seed-2.json").read_text())["runs"]
+    assert run["facts"]["replay"] == "raftsim run x.yaml -seed=2 -set=cluster.nodes=5"
+    Path("x-design-2-seed-3.html").write_text("mine")
+    assert "x-design-2-seed-3.html" in sweep(text, *flags, code=2)
+
+
 def test_exceptions_are_counted(sweep):
     out = sweep(FAILOVER, SIZES, "-seeds=0..1", f"{EXECUTORS}:clumsy", "-report=x.html", code=1)
     assert out.count("2/2") == 2
@@ -226,6 +239,7 @@ def test_values_stay_text_in_the_report(sweep):
         (["-set=cluster.nodes=3,5", "-set=cluster.nodes=3"], "has the same value twice"),
         ([f"-set={key}=1,2" for key in "abcdef"], "limited to 32 combinations of values, got 64"),
         ([SIZES, "-seeds=0..50000"], "limited to 100,000 runs"),
+        ([SIZES, "-set=cluster={prevote: false}"], "two combinations give the same scenario"),
         (["-set=cluster.nodes"], "expected key=value"),
     ],
 )
