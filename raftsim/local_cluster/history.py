@@ -180,8 +180,8 @@ def membership(detail: str) -> Membership | None:
     return Membership(int(parts["index"]), voters, others)
 
 
-def was_member(directory: Path, plan: Plan, name: str, before_index: int) -> bool:
-    """Return whether the history shows that a server was a member before a log index."""
+def was_member(directory: Path, plan: Plan, name: str, before_index: int, *, as_voter: bool = False) -> bool:
+    """Return whether the history shows that a server was a member, or a voter, before a log index."""
     node = next(node for node in plan.all_nodes if node.name == name)
     if node in plan.initial_nodes:  # A start is logged once the initial servers have formed the cluster.
         return any(action.what == action_log.START and action.node == name for action in action_log.read(directory))
@@ -189,7 +189,7 @@ def was_member(directory: Path, plan: Plan, name: str, before_index: int) -> boo
     logged_by: defaultdict[Membership, set[str]] = defaultdict(set)
     for event in read_history(directory, plan):
         logged = membership(event.detail) if event.what == MEMBERS else None
-        if logged and logged.index < before_index and node.id in logged.all:
+        if logged and logged.index < before_index and node.id in (logged.voters if as_voter else logged.all):
             logged_by[logged].add(ids[event.node])
     # A server logs a configuration before it's committed, so an addition that only reached a minority proves nothing.
     return any(2 * len(servers & logged.voters) > len(logged.voters) for logged, servers in logged_by.items())

@@ -90,8 +90,10 @@ class _Log:
             yield from _lines(self._file, is_last=is_last)
 
     def _is_replaced(self, file: BinaryIO) -> bool:
+        """Return whether the log has been rotated, deleted, or truncated."""
         try:
-            return not os.path.samestat(os.fstat(file.fileno()), self._path.stat())
+            current = self._path.stat()
+            return not os.path.samestat(os.fstat(file.fileno()), current) or current.st_size < file.tell()
         except FileNotFoundError:
             return True
 

@@ -1,7 +1,8 @@
 """Add a voter to a local cluster, or remove and delete a server, through the operator API.
 
 Each change takes several steps, so the plan names the server before the first one (`Plan.joining` and `Plan.leaving`).
-If the process is killed, the same command continues the change, and `finish_changes` completes or undoes it.
+If the process is killed, the same command continues the change, and `finish_changes` completes or undoes it. Neither
+overrides a change that an operator has made to the server since.
 """
 
 import time
@@ -15,16 +16,17 @@ from raftsim.agent.server_files import FAULTS, NODE_ID
 from raftsim.base.mount_points import remove_directory
 from raftsim.http.nomad_errors import NOT_IN_CONFIGURATION
 from raftsim.local_cluster.api_requests import Outcome, Result, change_request, removal_request, send
-from raftsim.local_cluster.cluster import LocalCluster, leader_of, require_unowned
+from raftsim.local_cluster.cluster import SELECTORS, LocalCluster, leader_of, require_unowned
 from raftsim.local_cluster.cluster_spec import NodePlan, Plan
 from raftsim.local_cluster.cluster_status import Membership, NodeStatus
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.history import archive_logs
+from raftsim.local_cluster.history import archive_logs, was_member
 from raftsim.local_cluster.interrupted_changes import CHANGING_STATE, is_marked
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import ApiRequest
 from raftsim.local_cluster.removed_servers import removal_causes
 from raftsim.server.membership_planner import DEAD as REMOVED_AS_DEAD
+from raftsim.server.membership_planner import REQUESTED
 
 LEADER_WAIT_S: Final = 10.0
 JOIN_WAIT_S: Final = 60.0
@@ -44,14 +46,31 @@ class Resizer:
         self._on_request = on_request
         self._last_sent: tuple[ClusterNode, ApiRequest] | None = None
 
+    def add_server(self, *, is_joining: bool = False) -> NodePlan:
+        """Start a new server. If that fails, delete it, because it would also make every later start fail."""
+        cluster = self._cluster
+        require_unowned(cluster.directory)
+        with cluster.locked():
+            earlier = set(cluster.nodes)
+            try:
+                return cluster.add(is_joining=is_joining)
+            except ClusterError as error:
+                name = next(iter(cluster.nodes.keys() - earlier), "")
+                # With -data-dir, the server may have found the data of an earlier cluster's member.
+                if not name or cluster.plan.spec.program or cluster.nodes[name].has_data():
+                    raise
+                self._delete(name)
+                raise ClusterError(f"{error}. No server was added, and the next one will have other ports") from None
+
     def add_voter(self) -> NodePlan:
         """Start a new server and make it a voter, or continue with the one whose addition is unfinished."""
         cluster = self._cluster
         self._require_supported()
         with cluster.locked():
             self._leader()
+            self._drop_overridden_joining()
             if not cluster.plan.joining:
-                cluster.add(is_joining=True)
+                self.add_server(is_joining=True)
             return self._finish_joining()
 
     def remove(self, selector: str) -> NodePlan:
@@ -60,12 +79,16 @@ class Resizer:
         self._require_supported()
         with cluster.locked():
             self._delete_files()
-            if deleted := next((node for node in cluster.plan.deleted if node.name == selector), None):
+            if deleted := self._deleted(selector):
                 return deleted
             self._leader()
-            # A role may select another server by now, so it continues an unfinished removal.
-            is_continued = cluster.plan.leaving and selector not in cluster.nodes
-            node = cluster.select(cluster.plan.leaving if is_continued else selector).plan
+            if (unfinished := cluster.plan.leaving) and selector.partition(":")[0] in SELECTORS:
+                # If the removal has taken effect, or still may, the role would select a second server.
+                self._settle_leaving()
+                if deleted := self._deleted(unfinished):
+                    return deleted
+                selector = cluster.plan.leaving or selector
+            node = cluster.select(selector).plan
             if cluster.plan.leaving != node.name:
                 self._settle_leaving()
             self._save(replace(cluster.plan, leaving=node.name))
@@ -73,19 +96,19 @@ class Resizer:
             self._delete(node.name)
             return node
 
-    def finish_changes(self) -> None:
-        """Complete an interrupted addition. Complete an interrupted removal if it's committed, or else drop it."""
+    def finish_changes(self) -> NodePlan | None:
+        """Complete an interrupted removal if it's committed, or else drop it. Complete and return an addition."""
         with self._cluster.locked():
             self._delete_files()
             self._settle_leaving()
-            if self._cluster.plan.joining:
-                self._finish_joining()
+            self._drop_overridden_joining()
+            return self._finish_joining() if self._cluster.plan.joining else None
 
     def rejoin(self, name: str) -> bool:
         """Add a server back as a non-voter if autopilot removed it, and return whether it did."""
         node = self._cluster.nodes[name].plan
         is_outside = self._settled_membership(name) in _OUTSIDE
-        if not is_outside or removal_causes(self._cluster.status()).get(node.id) != REMOVED_AS_DEAD:
+        if not is_outside or self._removal_cause(name) != REMOVED_AS_DEAD:
             return False
         outcome, reason = self._send(change_request(node, "non-voter"))
         if outcome is not Outcome.OK:
@@ -96,6 +119,21 @@ class Resizer:
         require_unowned(self._cluster.directory)
         if program := self._cluster.plan.spec.program:
             raise ClusterError(f"this command only works with raftsim's own servers, but this cluster runs {program}")
+
+    def _drop_overridden_joining(self) -> None:
+        """Give up an unfinished addition if an operator has since removed or demoted the server."""
+        cluster = self._cluster
+        if not (name := cluster.plan.joining):
+            return
+        membership = self._settled_membership(name)
+        if membership is Membership.NON_VOTER:
+            raft = self._leader().raft
+            index = raft["configuration"]["index"] if raft else 0
+            is_overridden = was_member(cluster.directory, cluster.plan, name, index, as_voter=True)
+        else:
+            is_overridden = membership is Membership.REMOVED and self._removal_cause(name) != REMOVED_AS_DEAD
+        if is_overridden:
+            self._save(replace(cluster.plan, joining=""))
 
     def _finish_joining(self) -> NodePlan:
         cluster = self._cluster
@@ -121,11 +159,12 @@ class Resizer:
     def _request_removal(self, node: NodePlan) -> None:
         """Return once the server is proven not to be a member."""
         request, term = removal_request(replace(node, id=self._id_of(node))), self._leader().term
-        outcome, reason = self._send(request)
+        results = [self._send(request)]
         with suppress(ClusterError):  # Without a leader, the first outcome stands.
-            if outcome is not Outcome.OK and self._leader().term > term:  # The leader had just lost its majority.
-                outcome, reason = self._send(request)
-        if outcome is Outcome.REFUSED and NOT_IN_CONFIGURATION not in reason:
+            if results[0].outcome is not Outcome.OK and self._leader().term > term:  # It had just lost its majority.
+                results.append(self._send(request))
+        reason = results[-1].message
+        if all(result.outcome is Outcome.REFUSED for result in results) and NOT_IN_CONFIGURATION not in reason:
             self._save(replace(self._cluster.plan, leaving=""))
             raise ClusterError(f"can't remove {node.name}: {reason}")
         if not poll_until(lambda: self._membership(node.name) in _OUTSIDE, LEADER_WAIT_S, _POLL_S):
@@ -141,12 +180,20 @@ class Resizer:
         return next((server["id"] for server in servers if server["address"] == node.rpc_address), node.id)
 
     def _settle_leaving(self) -> None:
+        """A server that a recovery left out is kept, because it may have the only copy of the latest writes."""
         if name := self._cluster.plan.leaving:
             membership = self._settled_membership(name)
-            if membership in _OUTSIDE:
+            is_done = membership in _OUTSIDE and self._removal_cause(name) == REQUESTED
+            if is_done or (membership is Membership.NONE and not self._cluster.nodes[name].has_data()):
                 self._delete(name)
-            elif membership.is_member:
+            elif membership is not Membership.UNKNOWN:
                 self._save(replace(self._cluster.plan, leaving=""))
+
+    def _removal_cause(self, name: str) -> str | None:
+        return removal_causes(self._cluster.status()).get(self._cluster.nodes[name].plan.id)
+
+    def _deleted(self, name: str) -> NodePlan | None:
+        return next((node for node in self._cluster.plan.deleted if node.name == name), None)
 
     def _delete(self, name: str) -> None:
         if self._cluster.nodes[name].state() != DEAD:

@@ -56,6 +56,8 @@ def test_following_covers_partial_lines_rotation_and_new_servers(directory):
     make_plan(ClusterSpec(3), directory).save(directory)
     append(directory, "n3", at(2, "added"))
     assert last_words(lines) == ["half", "added", "rotated"]
+    (directory / "n1" / "agent.log").write_bytes(b"\xff\0 truncated\n")
+    assert last_words(lines) == ["truncated"]
     shutil.rmtree(directory)
     assert list(lines) == []
 

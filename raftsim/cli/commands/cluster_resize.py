@@ -36,7 +36,7 @@ def add(*, name: str | None, voter: bool) -> None:
     continue with the same server. Without -voter, the server waits until you add it to the Raft configuration.
     """
     local = open_cluster(name)
-    node = resizer(local).add_voter() if voter else local.add()
+    node = resizer(local).add_voter() if voter else resizer(local).add_server()
     warn_of_optional_key(local)
     addresses = f"http {node.http_address}  rpc {node.rpc_address}"
     if voter:

@@ -162,9 +162,8 @@ def _settle_membership(local: LocalCluster, leader: NodeStatus, started: list[st
     if plan.spec.program or not (outsiders or plan.joining or plan.leaving or plan.deleted):
         return False
     changes = resizer(local)
-    changes.finish_changes()
-    if plan.joining in local.nodes:
-        print(f"==> Finished adding {plan.joining} as a voter")
+    if added := changes.finish_changes():
+        print(f"==> Finished adding {added.name} as a voter")
     if plan.leaving and not local.plan.leaving:
         print(f"==> {'Cancelled' if plan.leaving in local.nodes else 'Finished'} the removal of {plan.leaving}")
     for name in outsiders:

@@ -2,11 +2,16 @@
 
 import json
 import shutil
+import socket
+from dataclasses import replace
 
 import pytest
 
+from raftsim.local_cluster import cluster_spec
+from raftsim.local_cluster.api_requests import Outcome, Result
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import load_plan
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.removed_servers import removed_servers
 from raftsim.local_cluster.resize import Resizer
 from raftsim.local_cluster.state_dir import cluster_dir
@@ -125,6 +130,79 @@ def test_same_command_continues_with_the_same_server(monkeypatch):
     old = opened().select("leader").plan.name
     interrupt(monkeypatch, Resizer, "_delete", lambda resizer: resizer.remove("leader"))
     assert f"Removed {old} " in ok("node", "remove", "leader")
+    assert len(nodes()) == 1
+
+
+@pytest.mark.integration
+def test_unfinished_removal_never_takes_the_place_of_another_server(monkeypatch):
+    start(3)
+    follower = opened().select("follower").plan.name
+    interrupt(monkeypatch, Resizer, "_send", lambda resizer: resizer.remove(follower))
+    assert "unknown server 'n9'" in error_of("node", "remove", "n9")
+    ok("node", "pause", follower)  # so that it can't become the leader
+    with monkeypatch.context() as patch:
+        patch.setattr(Resizer, "_request_removal", lambda *_: None)
+        patch.setattr(Resizer, "_delete", lambda *_: None)
+        assert Resizer(opened(), lambda *_: None).remove("leader").name != follower
+
+
+@pytest.mark.integration
+def test_start_keeps_the_files_of_a_server_that_a_recovery_left_out(monkeypatch):
+    local = start(2)
+    interrupt(monkeypatch, Resizer, "_send", lambda resizer: resizer.remove("n2"))
+    local.stop()
+    (local.nodes["n1"].raft_dir / "peers.json").write_text(json.dumps([local.nodes["n1"].plan.rpc_address]))
+    local.restart("n1")
+    wait_until(lambda: local.status()[1].membership == "removed")
+    Resizer(opened(), lambda *_: None).finish_changes()
+    assert local.nodes["n2"].has_data()
+    assert opened().plan.leaving == ""
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("command", "membership"), [("remove-peer", "removed"), ("demote-peer", "non-voter")])
+def test_unfinished_addition_does_not_undo_a_later_change(monkeypatch, command, membership):
+    start(1)
+    interrupt(monkeypatch, Resizer, "_save", Resizer.add_voter)
+    assert raftsim("operator", "raft", command, "n2", env=shell()).returncode == 0
+    assert "Finished adding" not in ok("start")
+    assert column("membership") == {"n1": "voter", "n2": membership}
+    assert opened().plan.joining == ""
+
+
+@pytest.mark.integration
+def test_server_that_cannot_start_is_not_added(monkeypatch, tmp_path):
+    local = start(1)
+    with socket.create_server(("127.0.0.1", 0)) as taken, monkeypatch.context() as patch:
+        free_ports = cluster_spec.free_ports
+        patch.setattr(cluster_spec, "free_ports", lambda host, n: [*free_ports(host, n - 1), taken.getsockname()[1]])
+        with pytest.raises(ClusterError, match=r"n2 failed to start.*No server was added"):
+            Resizer(local, lambda *_: None).add_voter()
+        assert "1 server already up" in ok("start")
+    assert "Added n3 " in ok("node", "add", "-voter")
+    assert raftsim("record", f"-o={tmp_path / 'recorded.yaml'}").returncode == 0
+    assert raftsim("run", str(tmp_path / "recorded.yaml")).returncode == 0
+
+
+@pytest.mark.integration
+def test_refused_retry_does_not_hide_an_unknown_outcome():
+    local = start(2)
+
+    class LosesAResponse(Resizer):
+        sent = 0
+
+        def _leader(self):
+            leader = super()._leader()
+            return replace(leader, raft=leader.raft | {"term": leader.term + self.sent})
+
+        def _send(self, request):
+            self.sent += 1
+            if self.sent > 1:
+                return Result(Outcome.REFUSED, "another change is in progress")
+            super()._send(request)
+            return Result(Outcome.UNKNOWN, "lost the connection")
+
+    LosesAResponse(local, lambda *_: None).remove("follower")
     assert len(nodes()) == 1
 
 

@@ -106,11 +106,13 @@ class LiveSite:
             self._removed.add(name)
 
     def add_mistyped_peer(self) -> None:
-        """Start a server, and add it with its HTTP address."""
+        """Add a new server with its HTTP address, which is only accepted while the server is down."""
         if self.raftsim("cluster node add").code == 0:
             added = self.cluster.plan.nodes[-1]
             id_flag = "" if added.id == added.rpc_address else f"-peer-id={added.id}"
+            self.node("stop", added.name)
             self._on_leader("operator raft add-peer", f"-peer-address={added.http_address} {id_flag}")
+            self.node("restart", added.name)
 
     def delete_data(self, *names: str) -> None:
         """Delete the data directories of those servers that are running."""
