@@ -81,7 +81,7 @@ def test_rejected_steps_show_the_cluster_response(mine: str, tmp_path: Path, cap
     headline, _, first, *_ = capsys.readouterr().out.splitlines()
     assert headline == "IMPOSSIBLE: step 3 (promote n4) fails"
     assert first.startswith("Reason: promote n4 via n1 was rejected: 500")
-    assert "behind, and its last contact was" in first
+    assert "behind, and hasn't responded to this leader" in first
     planned, failure = json.loads(report.with_suffix(".json").read_text())["plan"]
     assert [step["status"] for step in planned["steps"]] == ["tolerates 1"] * 3 + ["fails", "not reached"]
     assert failure["steps"][-1]["status"] == "fails"
