@@ -27,7 +27,7 @@ SOMETIMES: Final = (False, False, True)
 _SLOW_SYNC_S: Final = 0.05
 _SLOW_LOOKUP_S: Final = 0.3
 _BOOTSTRAP_S: Final = 2.5
-_TUNED_SHARE: Final = 0.5
+_TUNED_SHARE: Final = 0.45  # Some themes and drills also need tuned settings.
 _IMPAIRED_SHARE: Final = 0.35
 
 _LAYOUT: Final[Choices] = {

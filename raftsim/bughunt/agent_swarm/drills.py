@@ -18,11 +18,13 @@ from raftsim.bughunt.agent_swarm.procedures import (
     PROCEDURES,
     advertise_wrong_address,
     bootstrap,
+    interrupt_bootstrap,
     load_data,
     start_servers,
 )
-from raftsim.bughunt.agent_swarm.repair import find_health_problem
+from raftsim.bughunt.agent_swarm.repair import check_users, find_health_problem
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS, cut
+from raftsim.bughunt.agent_swarm.survived_errors import survive_errors
 from raftsim.bughunt.plans.actions import Actions
 
 DRILLS: Final[Actions[Awaitable[None]]] = Actions(PROCEDURES)
@@ -73,6 +75,29 @@ async def outage(operator: Operator, fault: str, servers: str, *, until_dead: bo
     await _check_catch_up(operator, names, fault, PROMPT_S + (deployment.setup.retry_interval_s if may_retry else 0))
 
 
+@DRILLS.add()
+async def second_outage(operator: Operator) -> None:
+    """Take out other servers just as one returns, so that the quorum needs it while it catches up."""
+    deployment, world = operator.deployment, operator.world
+    if len(deployment.members) < 3:
+        return
+    await check_users(operator)  # This idles the users, whose large writes could fill a slow link.
+    [name] = deployment.select("follower", operator.rng)
+    survivors = [other for other in deployment.members if other != name]
+    world.crash(name)
+    await load_data(operator, 5, 60_000, via=world.leader() or survivors[0])
+    leader = world.leader()
+    agent = world.servers[leader].agent if leader else None
+    # Autopilot may have removed the server by now.
+    has_all_voters = agent is not None and len(agent.node.parts.raft.config.voters) == len(deployment.members)
+    others = [other for other in survivors if other != leader][: len(survivors) // 2] if has_all_voters else []
+    for other in others:
+        world.crash(other)
+    deployment.start(name)
+    await _check_catch_up(operator, [name], "crash", PROMPT_S)
+    deployment.revive(others)
+
+
 async def _check_catch_up(operator: Operator, names: list[str], fault: str, limit_s: float) -> None:
     world = operator.world
     started_s, sent_before = world.now, world.links.sent_bytes.copy()
@@ -85,6 +110,8 @@ async def _check_catch_up(operator: Operator, names: list[str], fault: str, limi
 
     async with operator.within(limit_s, CATCH_UP, f"catching up after a {fault}"):
         await operator.until(find_problem)
+    if kb_per_s := operator.deployment.setup.kb_per_s:  # A surplus may still be queued for the slow link.
+        await asyncio.sleep(_TRAFFIC_FACTOR * operator.deployment.client_bytes() / (1000 * kb_per_s))
     written = operator.deployment.client_bytes()
     limit = _TRAFFIC_FACTOR * written + _IDLE_BYTES_PER_S * (world.now - started_s + 1)
     for (source, name), count in (world.links.sent_bytes - sent_before).items():
@@ -105,6 +132,8 @@ async def blackout(operator: Operator) -> None:
 
 
 DRILLS.add()(bootstrap)
+DRILLS.add()(interrupt_bootstrap)
+DRILLS.add(server=ONE)(survive_errors)
 DRILLS.add()(advertise_wrong_address)
 DRILLS.add(how=WAYS)(replace_leader)
 DRILLS.add(fault=("crash", "power_off"), down_s=(0.1, 2.0, 4.0, 8.0, 15.0))(wipe_first_server)

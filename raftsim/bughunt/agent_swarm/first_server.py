@@ -43,7 +43,12 @@ async def wipe_first_server(operator: Operator, fault: str, down_s: float) -> No
         if deployment.setup.has_slow_dns:
             # Its settings have changed, so it waits for the operator once autopilot has removed it.
             return await operator.reconcile()
-        return "" if world.leader() and logs_by_history(world, [first]) else f"{first} hasn't found its cluster"
+        if not (world.leader() and logs_by_history(world, [first])):
+            return f"{first} hasn't found its cluster"
+        if first_settings["raftsim.servers"]:
+            return ""  # If autopilot has removed it, it waits for the operator.
+        is_member = any(peer["id"] == deployment.id_of(first) for peer in await operator.peers())
+        return "" if is_member else f"{first} has found its cluster, but hasn't joined it"
 
     await operator.until(find_problem)
     deployment.overrides.pop(first, None)

@@ -5,6 +5,7 @@ from random import Random
 from typing import Any, Final, NamedTuple
 
 from raftsim.bughunt.agent_swarm.cluster_setup import CHOICES, DNS, Setup, draw_setup
+from raftsim.bughunt.agent_swarm.drill_turns import draw_drill
 from raftsim.bughunt.agent_swarm.drills import DRILLS
 from raftsim.bughunt.agent_swarm.oracle.users import draw_users, validate_user
 from raftsim.bughunt.agent_swarm.procedures import MISTAKES, PROCEDURES
@@ -54,15 +55,6 @@ _INTERRUPTION_AIM: Final[Choices] = {
     "for_s": (0.01, 0.4, 1.0, 2.0, 2.0),
 }
 _RANDOM_MILESTONES: Final = 3  # besides the theme's
-# The other drills have a weight of 1.
-_DRILL_WEIGHTS: Final = {
-    "degraded": 14,
-    "outage": 8,
-    "remove": 5,
-    "replace_leader": 6,
-    "wipe_first_server": 6,
-    "rebuild": 3,
-}
 
 _Drawn = tuple[float, str, dict[str, Any]]
 
@@ -74,8 +66,9 @@ class _MenuEntry(NamedTuple):
 
 def generate(seed: int, storm_s: float = STORM_S) -> RunPlan:
     theme = in_turn(THEMES, seed)
-    setup = draw_setup(Random(f"{seed}/setup"), {**theme.setup, "bootstrap": in_turn(CHOICES["bootstrap"], seed)})
-    setup["drill"] = _draw_drill(Random(f"{seed}/drill"))
+    drill, drill_setup = draw_drill(seed)
+    fixed = {**theme.setup, "bootstrap": in_turn(CHOICES["bootstrap"], seed), **drill_setup}
+    setup = {**draw_setup(Random(f"{seed}/setup"), fixed), "drill": drill}
     users = [(0.0, USER, description) for description in draw_users(Random(f"{seed}/users"))]
     calm_s = min(Setup(**setup).calm_s, storm_s / 2)
     storm = [*_draw_storm(seed, storm_s - calm_s, Setup(**setup), theme)]
@@ -86,11 +79,6 @@ def generate(seed: int, storm_s: float = STORM_S) -> RunPlan:
     steps = [Step(number, round(at_s, 4), name, arguments) for number, (at_s, name, arguments) in enumerate(drawn, 1)]
     steps.sort(key=lambda step: step.at_s)
     return RunPlan("agent", seed, storm_s, setup, tuple(step for step in steps if step.at_s < storm_s))
-
-
-def _draw_drill(rng: Random) -> dict[str, Any]:
-    [name] = rng.choices(list(DRILLS), [_DRILL_WEIGHTS.get(name, 1) for name in DRILLS])
-    return {"action": name, **draw(DRILLS[name].parameters, rng)}
 
 
 def _draw_storm(seed: int, storm_s: float, setup: Setup, theme: Theme) -> Iterator[_Drawn]:

@@ -277,13 +277,32 @@ async def bootstrap(operator: Operator) -> None:
         await operator.wait_for_leader()
 
 
-async def start_empty_cluster(operator: Operator) -> None:
+async def interrupt_bootstrap(operator: Operator) -> None:
+    """While a new cluster waits for its last server, restart another one at a new address."""
+    deployment = operator.deployment
+    if len(deployment.members) < 3:
+        return
+    _wipe_all(operator)
+    await start_servers(operator, deployment.members[:1])
+    await start_servers(operator, deployment.members[1:-1])
+    await asyncio.sleep(_LATE_S)
+    deployment.move(deployment.members[1])
+    await start_servers(operator, deployment.members)
+    await operator.wait_for_leader()
+
+
+def _wipe_all(operator: Operator) -> None:
     deployment = operator.deployment
     for name in operator.world.names:
         deployment.shut_down(name)
         deployment.take_disk(name)
     deployment.plan_bootstrap()
     deployment.losses = 0
+
+
+async def start_empty_cluster(operator: Operator) -> None:
+    deployment = operator.deployment
+    _wipe_all(operator)
     if operator.is_calm and operator.rng.random() < _LATE_SERVER_SHARE:
         # The late server isn't the seed, which the others could only find by waiting for their next attempt.
         await start_servers(operator, deployment.members[:-1])

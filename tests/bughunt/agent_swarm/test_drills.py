@@ -1,0 +1,91 @@
+"""Seeds take the drills in turn, and a drill fails if a server doesn't do what it requires."""
+
+import pytest
+
+from raftsim.bughunt.agent_swarm import survived_errors
+from raftsim.bughunt.agent_swarm.agent_run import STAYS_UP, execute, generate
+from raftsim.bughunt.agent_swarm.cluster_setup import Setup
+from raftsim.bughunt.mutants.run_with_mutant import package
+from raftsim.network.disk_threads import DiskThreads
+from raftsim.server.commit_probes import CommitProbes
+from raftsim.server.compaction import Compaction
+from raftsim.server.storage import commit_marker
+from tests.bughunt.agent_swarm.plans import passes, plan_of
+
+ERRORS = plan_of(drill={"action": "survive_errors", "server": "follower"}, snapshot_threshold=4)
+
+
+def test_first_seeds_have_outages_that_outlast_dead_after():
+    setups = [Setup(**generate(seed).setup) for seed in range(2)]
+    assert all(setup.drill["until_dead"] and setup.autopilot and setup.servers >= 3 for setup in setups)
+    assert [setup.short_waits for setup in setups] == [False, True]
+
+
+@pytest.mark.parametrize("first", [0, 5, 1_000_003])
+def test_consecutive_seeds_have_the_main_drills_and_slow_hardware(first):
+    setups = [Setup(**generate(seed, 1).setup) for seed in range(first, first + 13)]
+    main = {"outage", "second_outage", "lose_client", "degraded", "survive_errors", "recover", "rebuild"}
+    assert {setup.drill["action"] for setup in setups} >= main
+    assert any(setup.has_slow_disks for setup in setups)
+    assert any(setup.has_slow_dns for setup in setups)
+
+
+def test_server_survives_every_error():
+    assert set(passes(ERRORS).facts) >= set(survived_errors.FACTS)
+
+
+@pytest.mark.parametrize(
+    ("owner", "handler", "is_failure", "task"),
+    [
+        (Compaction, "saved", lambda meta, _: meta is None, "taking a snapshot"),
+        (CommitProbes, "disk_probed", lambda error, _: error, "probing a disk"),
+    ],
+)
+def test_work_must_resume_after_an_error(owner, handler, is_failure, task, monkeypatch):
+    handle = getattr(owner, handler)
+    monkeypatch.setattr(owner, handler, lambda self, *inputs: is_failure(*inputs) or handle(self, *inputs))
+    result = execute(ERRORS)
+    assert result.failed_check == survived_errors.RESUMES
+    assert task in result.text
+
+
+def test_peer_protocols_must_be_stored_after_an_error(monkeypatch):
+    monkeypatch.setattr(DiskThreads, "_store_peer_protocols", lambda disk, new: disk._data.store_peer_protocols(new))
+    assert "hasn't stored the protocol of" in execute(ERRORS).text
+
+
+def test_shutdown_must_survive_an_error(monkeypatch):
+    write = commit_marker.write
+
+    def write_or_crash(*arguments):
+        try:
+            write(*arguments)
+        except OSError as error:
+            raise RuntimeError from error
+
+    monkeypatch.setattr(commit_marker, "write", write_or_crash)
+    assert execute(ERRORS).failed_check in (STAYS_UP, "no exception")
+
+
+SLOW_SNAPSHOTS = {"snapshot_threshold": 4, "kb_per_s": 100, "short_waits": False}
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("mutant", "drill", "setup", "problem"),
+    [
+        ("snapshot-blocks-heartbeats", {"action": "second_outage"}, SLOW_SNAPSHOTS, "catching up"),
+        ("chunk-resent-on-timeout", {"action": "second_outage"}, SLOW_SNAPSHOTS, "all clients wrote only"),
+        ("moved-server-counted-twice", {"action": "interrupt_bootstrap"}, {"bootstrap": "seed"}, "took more than"),
+        (
+            "wiped-seed-never-joins",
+            {"action": "wipe_first_server", "fault": "crash", "down_s": 2.0},
+            {"bootstrap": "seed", "raft_protocol": 3},
+            "hasn't joined",
+        ),
+    ],
+)
+def test_drill_detects_mutant(mutant, drill, setup, problem):
+    plan = plan_of(drill=drill, **setup)
+    assert problem in package(mutant).module("bughunt.agent_swarm.agent_run").execute(plan).text
+    passes(plan)
