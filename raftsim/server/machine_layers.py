@@ -47,7 +47,8 @@ class MachineLayers:
     ) -> None:
         self.is_standard = is_standard(machine)
         self.locks = leasing(machine)
-        self.replay = machine.replay if isinstance(machine, Sessions) else None
+        self.sessions = machine if isinstance(machine, Sessions) else None
+        self.replay = None if self.sessions is None else self.sessions.replay
         self.prepare_to_apply: Callable[[], bool] = apply_preparation(machine)
         self.check_class_snapshot: SnapshotCheck | None = snapshot_check(machine)
 

@@ -25,6 +25,7 @@ from raftsim.server.history import Recovery
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.leader_duties import LeaderDuties
 from raftsim.server.machine_layers import MachineLayers
+from raftsim.server.operator_restore import RestoreBuffer
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
 from raftsim.server.raft_status import reasons, removals, status, votes
@@ -270,6 +271,7 @@ class NodeParts(Protocol):
     latencies: LatencySamples
     continuity: WithContinuity
     snapshot_restore: SnapshotRestore
+    restore_buffer: RestoreBuffer
     layers: MachineLayers
     applied_index: int
     durable_seq: int

@@ -54,8 +54,8 @@ class RestoreBuffer:
         self.replaced = 0
         self._machine = machine
         self._restore_id = 0  # index of the first step, which identifies the restore; 0 if there's no restore
-        self._parts: list[bytes] = []
-        self._size = 0
+        self.parts: list[bytes] = []
+        self.size = 0
         self._replacing: Slices[None] | None = None  # set while the last step is being applied
         self._refusal: str | None = None  # the result of a finished step: "" or an error message
 
@@ -67,7 +67,7 @@ class RestoreBuffer:
 
     def progress(self) -> tuple[int, int] | None:
         """Return the restore's ID and its number of parts so far, or None if no restore is waiting for a step."""
-        return (self._restore_id, len(self._parts)) if self._restore_id else None
+        return (self._restore_id, len(self.parts)) if self._restore_id else None
 
     def forget(self) -> None:
         """Discard the restore because it has completed, been abandoned, or been superseded by a snapshot.
@@ -75,8 +75,8 @@ class RestoreBuffer:
         Snapshots are never taken during a restore, so no snapshot falls in the middle of one.
         """
         self._restore_id = 0
-        self._parts = []
-        self._size = 0
+        self.parts = []
+        self.size = 0
         if self._replacing is not None:
             self._replacing.close()
         self._replacing = self._refusal = None
@@ -116,7 +116,7 @@ class RestoreBuffer:
             return "another restore has started, or this one took too long"
         if kind == _PART:
             return self._add_part(number, data[13:])
-        parts = self._parts
+        parts = self.parts
         self.forget()
         if kind != _END or number != len(parts):
             return "part of the state is missing"
@@ -124,15 +124,15 @@ class RestoreBuffer:
         return None
 
     def _add_part(self, number: int, part: bytes) -> str:
-        if number < len(self._parts):
+        if number < len(self.parts):
             return ""  # a duplicate
-        if number > len(self._parts):
+        if number > len(self.parts):
             return "part of the state is missing"
-        if self._size + len(part) > MAX_BYTES:
+        if self.size + len(part) > MAX_BYTES:
             self.forget()
             return f"the state is larger than {MAX_BYTES} bytes"
-        self._parts.append(part)
-        self._size += len(part)
+        self.parts.append(part)
+        self.size += len(part)
         return ""
 
     def _replace(self, index: int, slices: Slices[None]) -> str | None:

@@ -104,6 +104,7 @@ class SimDisk(Disk):
         self.model = model
         self.slowness = 1.0  # multiplies the duration of every operation
         self.effect_counts: Counter[str] = Counter()  # the number of slowed and stalled operations
+        self.interrupts_save: Callable[[], bool] | None = None  # returns whether a snapshot's save fails
         self._timeline = timeline
         self.rng = rng
         self._draws = draws
@@ -151,6 +152,10 @@ class SimDisk(Disk):
         else:
             faults = [("fail", operation) for operation in files.failing]
         return faults if files.capacity == ENDLESS else [*faults, ("fill", "")]
+
+    @property
+    def is_saving(self) -> bool:
+        return self._saving is not None
 
     @property
     def is_stalled(self) -> bool:
@@ -254,7 +259,7 @@ class SimDisk(Disk):
     def _end_save(self) -> None:
         assert self._saving is not None
         meta, state = self._saving
-        saved: SnapshotMeta | None = meta
+        saved = None if self.interrupts_save is not None and self.interrupts_save() else meta
 
         def save() -> None:
             nonlocal saved
@@ -264,7 +269,7 @@ class SimDisk(Disk):
             except NoSpace, MachineError:
                 saved = None
 
-        if self._attempt(save):
+        if saved is None or self._attempt(save):
             self._saving = None
             self._owner.snapshot_saved(saved)
 

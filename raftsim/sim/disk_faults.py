@@ -8,7 +8,7 @@ from collections.abc import Callable
 from math import inf
 
 from raftsim.faults.fault import EffectCount
-from raftsim.server.storage.layout import WAL
+from raftsim.server.storage.layout import SNAPSHOTS, WAL
 from raftsim.server.storage.log_recovery import segment_numbers
 from raftsim.server.storage.segment import Image, name_of
 from raftsim.sim.byte_store import ByteStore
@@ -41,6 +41,18 @@ class DiskFaults(FilePrimitives):
         self._record("slow", str(factor).removesuffix(".0"))
         self._disk.slowness = factor
         return self._count_from_now("slow")
+
+    def fail_next_save(self, confirm: Callable[[], bool]) -> None:
+        """Make the next snapshot run out of space, if `confirm` still agrees by then."""
+
+        def interrupt() -> bool:
+            self._disk.interrupts_save = None
+            if not confirm():
+                return False
+            self._record("fail", f"{self._host.name}/raft/{SNAPSHOTS}", "ENOSPC")
+            return True
+
+        self._disk.interrupts_save = interrupt
 
     def rot_log(self, offset: int) -> EffectCount:
         """Flip a bit at `offset` in the oldest log segment."""

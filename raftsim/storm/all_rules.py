@@ -1,4 +1,4 @@
-"""Checks every rule in a simulation that the swarm doesn't control."""
+"""Checks every rule in a simulation."""
 
 from functools import partial
 from typing import Final
@@ -17,20 +17,24 @@ from raftsim.trace.events import FAULT, Event
 _UNSUPPORTED_FAULTS: Final = ("wipe", "recover", "readdress", "peer protocol", "slow apply")
 
 
-def enforce_rules(world: World, raft_rules: RaftRules, *, autopilot: bool) -> None:
-    """Treat a broken rule in a new world as a violation. The world must use the `raft_factory` of `raft_rules`.
-
-    Those rules always apply. The others stop when a fault invalidates their assumptions.
-    """
+def stop_at_broken_rule(world: World, raft_rules: RaftRules, history: ChangeHistory, *, autopilot: bool) -> None:
+    """Treat a broken rule in a new world as a violation. The world must use the `raft_factory` of `raft_rules`."""
     raft_rules.on_violation = partial(_report_after_turn, world)
     if raft_rules.violation is not None:
         world.violations.append(raft_rules.violation)
-    counts = {kind: len(listeners) for kind, listeners in world.listeners.items()}
-    history = ChangeHistory(world)
     for rules in (LeaderRules(world, history), StorageRules(world), ClientRules(world)):
         rules.on_violation = world.violations.append
     if autopilot:
         AutopilotRules(world).on_violation = world.violations.append
+
+
+def enforce_rules(world: World, raft_rules: RaftRules, *, autopilot: bool) -> None:
+    """Like `stop_at_broken_rule`, for a simulation that the swarm doesn't control.
+
+    `raft_rules` always apply. The others stop when a fault invalidates their assumptions.
+    """
+    counts = {kind: len(listeners) for kind, listeners in world.listeners.items()}
+    stop_at_broken_rule(world, raft_rules, ChangeHistory(world), autopilot=autopilot)
     del counts[FAULT]  # Removing a listener while its list is being notified would skip the next one.
     added = [(kind, listener) for kind, count in counts.items() for listener in world.listeners[kind][count:]]
 

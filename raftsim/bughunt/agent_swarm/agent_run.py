@@ -14,7 +14,7 @@ from raftsim.agent_sim.client_context import ClientContext
 from raftsim.agent_sim.host import SIGKILL
 from raftsim.agent_sim.traced_events import TracedEvents
 from raftsim.agent_sim.world import AgentWorld
-from raftsim.bughunt.agent_swarm import availability, excuses, repair, strangers
+from raftsim.bughunt.agent_swarm import availability, excuses, repair, strangers, survived_errors
 from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, Operator
 from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.agent_swarm.deployment import Deployment
@@ -30,9 +30,11 @@ from raftsim.check.server_errors import NoException
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.raft.roles import LEADER
 from raftsim.sim.server_config import Observer
+from raftsim.storm.cached_counts import Sample, find_wrong_count
 from raftsim.storm.milestones import COUNTED, MILESTONES
 from raftsim.storm.raft_rules.checked_raft import RaftRules
-from raftsim.trace.events import CRASH, HALT, REQUEST, ROLE, START, Event
+from raftsim.storm.raft_rules.rule import CACHED_COUNTS, RuleBroken
+from raftsim.trace.events import CRASH, HALT, REQUEST, ROLE, START, SYNCED, Event
 from raftsim.trace.file import Header
 
 __all__ = ["FACTS", "STORM_S", "AgentRun", "execute", "generate", "record", "trace_header", "validate"]
@@ -44,6 +46,7 @@ FACTS: Final = (
     strangers.MOVED_IN,
     *availability.FACTS,
     *repair.FACTS,
+    *survived_errors.FACTS,
     *oracle.FACTS,
     excuses.CHECK_OFF,
 )
@@ -90,6 +93,7 @@ class AgentRun:
         self._started: set[str] = set()  # These servers have had time to install their signal handlers.
         self._armed: list[tuple[Step, list[str]]] = []  # faults that wait for an event on one of their servers
         self._events = self._requests = 0
+        self._sample = Sample()
         self._reached: Counter[str] = Counter()
         self._milestones = MilestoneWatch(self._reached)
         names = [f"n{number + 1}" for number in range(setup.servers)]
@@ -113,6 +117,7 @@ class AgentRun:
         self.oracle.truth.dead_after_s = setup.dead_after_s
 
     def execute(self) -> RunResult:
+        self._rules.on_violation = self.world.recorder.invariants.violations.append
         try:
             with self.world:
                 self._schedule()
@@ -121,7 +126,6 @@ class AgentRun:
                 violation = self._find_logged_exception() or self.oracle.check() or self._find_hung_shutdown() or stuck
         except InvariantViolated as error:
             violation = error.violation
-        violation = violation or self._rules.violation  # Any harm that a broken rule did matters more.
         if violation is not None:
             return self._result("violated", violation.invariant, violation.detail)
         if self.oracle.undecided:
@@ -155,6 +159,13 @@ class AgentRun:
             self._started.add(event.node)
         elif event.kind == CRASH:
             self._check_exit(event)
+        elif event.kind == SYNCED and self._sample.is_due():
+            self._check_counts(event)
+
+    def _check_counts(self, event: Event) -> None:
+        agent = self.world.servers[event.node].agent
+        if agent is not None and (problem := find_wrong_count(agent.node.parts)):
+            self._rules.report(event.node, event.time, RuleBroken(CACHED_COUNTS, problem))
 
     def _check_exit(self, event: Event) -> None:
         host = self.world.servers[event.node]

@@ -2,10 +2,12 @@
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.rules import (
+    appends_are_lost,
     chunk_is_lost,
     follower_loses_entries,
     leader_is_deposed,
     servers_restart,
+    snapshot_fails,
     transfers_fail_and_succeed,
     voters_are_replaced,
 )
@@ -19,6 +21,8 @@ from raftsim.raft import (
 )
 from raftsim.raft.raft import Raft
 from raftsim.raft.state import RaftState
+from raftsim.raft.window import Window
+from raftsim.server.compaction import Compaction
 from raftsim.server.node import Node
 from raftsim.storm.raft_rules.rule import ELECTION_RULES, FOLLOWER_RULES, STORAGE_RULES
 
@@ -199,3 +203,27 @@ def missed_wakeup() -> None:
     Source: Raft Figure 2 (rules for all servers)
     """
     edit(Node, "receive", ("self._turn_if_due()", "type(message) is AppendReply or self._turn_if_due()"))
+
+
+@with_reproducer(snapshot_fails)
+@mutant("B40", "a server takes no snapshot after a failed one", needs=("disk failure",), failed_check=STORAGE_RULES)
+def failed_snapshot_is_the_last() -> None:
+    """A server still considers a snapshot to be in progress after it has failed.
+
+    Its log then grows until the server restarts.
+
+    Source: hashicorp/raft (runSnapshots logs the error and continues)
+    """
+    edit(Compaction, "saved", ("self._saving = False", "self._saving = meta is None"))
+
+
+@with_reproducer(appends_are_lost)
+@mutant("B33", "lost Appends stay in a window's size", needs=("partition",), failed_check=STORAGE_RULES)
+def inflight_bytes_leak() -> None:
+    """A leader keeps counting the bytes of Appends that it has given up on.
+
+    Each loss shrinks the follower's window, until the leader can't send it anything.
+
+    Source: raftsim's flow control
+    """
+    edit(Window, "clear", ("self.inflight_bytes = 0", "pass"))

@@ -21,12 +21,15 @@ from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.scenario.language.yaml_output import Document, Step, with_steps, write
 from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
 from raftsim.sim.reference_machine import EQUAL_ANSWERS
+from raftsim.storm.promises.check_names import PROMISES
+from raftsim.storm.raft_rules.rule import RULES
 
 SEEDS: Final = 50  # how many seeds each scenario is tried with
 OTHER_RUNS: Final = 3  # how many of the shrunk plan's failures with other seeds are recorded
 
 _FINAL_CHECKS: Final = {final_repair.CONVERGENCE: LIVENESS, final_repair.DURABILITY: DURABILITY}
 _SWARM_ONLY: Final = {EXCEPTION, final_repair.SERVICE, *HISTORY_RULES} - _FINAL_CHECKS.keys()
+_RULE_CHECKS: Final = {*(rule.check for rule in RULES), *PROMISES}
 # A restart between commands triggers most bugs in custom state machines.
 _RESTART: Final[list[Step]] = [
     {"until": {"leader": "one"}},
@@ -65,7 +68,10 @@ def _candidates(original: SwarmFailure, shrunk: RunPlan) -> Iterator[Document]:
     record = package(swarm.mutant).module("bughunt.shrink.swarm_recording").record
     reseeded = (replace(shrunk, seed=seed) for seed in range(SEEDS) if seed != shrunk.seed)
     for plan in chain([shrunk], islice(filter(original.reproduce, reseeded), OTHER_RUNS), [original.plan]):
-        yield _with_ending(record(plan, swarm.machine), check)
+        document = record(plan, swarm.machine)
+        if check in _RULE_CHECKS:
+            document = {**document, "cluster": {**document.get("cluster", {}), "check_rules": True}}
+        yield _with_ending(document, check)
 
 
 def _with_ending(document: Document, check: str) -> Document:

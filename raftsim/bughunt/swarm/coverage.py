@@ -42,6 +42,7 @@ AUTOPILOT_REMOVED: Final = "server removed by autopilot"
 LOCK_PASSED_ON: Final = "lock passed to another client"
 LOCK_EXPIRED: Final = "abandoned lock expired"
 RESTORED: Final = "snapshot restored by an operator"
+SNAPSHOT_FAILED: Final = "snapshot failed to save"
 
 RARE: Final = (FROM_SNAPSHOT, INSTALLED, JOINT_ENTERED, JOINT_LEFT, TRANSFERRED, HALTED, WIPED, VOTE_RESTORED)
 SCENARIO_FACTS: Final = (
@@ -63,7 +64,15 @@ SCENARIO_FACTS: Final = (
     SLOW_FAILOVER,
     SLOW_CATCH_UP,
 )
-FACTS: Final = (*SCENARIO_FACTS, AUTOPILOT_PROMOTED, AUTOPILOT_REMOVED, LOCK_PASSED_ON, LOCK_EXPIRED, RESTORED)
+FACTS: Final = (
+    *SCENARIO_FACTS,
+    AUTOPILOT_PROMOTED,
+    AUTOPILOT_REMOVED,
+    LOCK_PASSED_ON,
+    LOCK_EXPIRED,
+    RESTORED,
+    SNAPSHOT_FAILED,
+)
 LABELS: Final = {
     DEPOSED: "leader deposed",
     TWO_LEADERS: "two simultaneous leaders in different terms",
@@ -94,6 +103,7 @@ LABELS: Final = {
     LOCK_PASSED_ON: "lock passed to another client",
     LOCK_EXPIRED: "abandoned lock expired",
     RESTORED: "snapshot restored by an operator",
+    SNAPSHOT_FAILED: "snapshot failed to save",
 }
 
 

@@ -13,7 +13,7 @@ from raftsim.faults.kinds.processes import Outage, Pause, Stop, Wipe
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import BUSY, OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.world import World
-from raftsim.storm.cluster_queries import converged, members, settled
+from raftsim.storm.cluster_queries import converged, leading, members, settled
 from raftsim.storm.fault_menu import repair_drawn_faults
 
 # Long enough for requests that were waiting for a leader (up to 5 s), including removals, to finish or time out.
@@ -103,8 +103,25 @@ def clear_faults(world: World, broken: Collection[str] = ()) -> None:
 def converge(world: World, broken: Collection[str] = ()) -> None:
     """Wait until there's a single leader and every member that isn't in `broken` has applied the whole log."""
     start = world.now
-    reached = _wait_for_convergence(world, broken)
-    require(world, reached, CONVERGENCE, f"the cluster didn't converge after {world.now - start:.0f} s without faults")
+    if not _wait_for_convergence(world, broken):
+        problem = f"the cluster didn't converge after {world.now - start:.0f} s without faults"
+        raise InvariantViolated(Violation(CONVERGENCE, world.now, "", f"{problem}: {_obstacle(world, broken)}"))
+
+
+def _obstacle(world: World, broken: Collection[str]) -> str:
+    """Describe the first thing that keeps the cluster from having converged."""
+    if world.leader() is None:
+        return "there's no leader"
+    last_index = leading(world).log.last_index
+    for name in members(world):
+        node = world.hosts[name].node
+        if name not in broken and (node is None or node.applied_index != last_index):
+            return (
+                f"{name} is down"
+                if node is None
+                else f"{name} has applied {node.applied_index} of {last_index} entries"
+            )
+    return f"{world.leader()} can't start a membership change"
 
 
 def _wait_for_convergence(world: World, broken: Collection[str]) -> bool:

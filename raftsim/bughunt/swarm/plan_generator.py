@@ -17,6 +17,7 @@ DEATHS: Final = (0, 1, 1, 2)  # how many servers crash permanently in a run with
 SLOW_FAILOVER_SHARE: Final = 0.5
 STALE_DATA_SHARE: Final = 0.2
 DIVERGENCE_SHARE: Final = 0.5
+FAILED_SNAPSHOT_SHARE: Final = 0.3
 # The numbers of voters that a run with membership changes returns to. Most faults do little to a cluster of one or two.
 REGROWN_VOTERS: Final = (0, 3, 3, 4, 5)
 REGROW_GAP_S: Final = 0.5
@@ -33,6 +34,7 @@ def generate(seed: int, storm_s: float) -> RunPlan:
     generator.add_regrowth(storm_s)
     generator.add_aimed_steps(storm_s)
     generator.add_leader_change(storm_s)
+    generator.add_failed_snapshots(storm_s)
     steps = sorted(generator.steps, key=lambda step: step.at_s)
     return RunPlan(PROTOCOL, seed, storm_s, generator.setup.changes(), tuple(steps))
 
@@ -108,6 +110,13 @@ class _Generator:
         self._now = storm_s
         if all(step.action != "stay_broken" for step in self.steps):
             self._add("replace_leader")
+
+    def add_failed_snapshots(self, storm_s: float) -> None:
+        rng = Random(f"{self._seed}/failed snapshots")
+        if rng.random() < FAILED_SNAPSHOT_SHARE:
+            for name in self._rounds.names:
+                self._now = round(rng.uniform(0, storm_s / 2), 3)
+                self._add("fail_snapshot", server=name)
 
     def _chance(self, probability: float) -> bool:
         return self._rng.random() < probability

@@ -11,7 +11,7 @@ from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.bughunt.swarm.backups import Backups
 from raftsim.bughunt.swarm.change_faults import remove_peer
 from raftsim.bughunt.swarm.client_requests import read, write
-from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, TORN, Coverage
+from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, SNAPSHOT_FAILED, TORN, Coverage
 from raftsim.bughunt.swarm.fault_parameters import FAULT_PARAMETERS
 from raftsim.bughunt.swarm.lock_clients import LockClients
 from raftsim.bughunt.swarm.losses import Losses
@@ -194,6 +194,17 @@ class Storm:
     @STORM_ACTIONS.add(server=_TARGET, fault=Variants(FAULT_PARAMETERS))
     def inject(self, server: str, fault: str, **parameters: Any) -> None:
         self.world.faults.try_inject(build_fault(fault, server, parameters))
+
+    @STORM_ACTIONS.add(server=_TARGET)
+    def fail_snapshot(self, server: str) -> None:
+        """Fail only the next save. A full disk usually stops the server's log first."""
+
+        def confirm() -> bool:
+            if not self._is_over:
+                self.seen[SNAPSHOT_FAILED] += 1
+            return not self._is_over
+
+        self.world.disk(server).fail_next_save(confirm)
 
     @STORM_ACTIONS.add(server=_TARGET, drift_share=numbers(0, 1))
     def clock(self, server: str, drift_share: float) -> None:

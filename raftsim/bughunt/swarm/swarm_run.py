@@ -33,13 +33,10 @@ from raftsim.sim.clients import Clients
 from raftsim.sim.hash_seed_check import REPLAY
 from raftsim.sim.server_config import Observer
 from raftsim.sim.workload import ITEM
-from raftsim.storm.autopilot_rules import AutopilotRules
+from raftsim.storm.all_rules import stop_at_broken_rule
 from raftsim.storm.fault_mix import FaultMix
-from raftsim.storm.leader_rules import LeaderRules
 from raftsim.storm.milestones import COUNTED
-from raftsim.storm.promises.client_rules import ClientRules
 from raftsim.storm.run_setup import Setup
-from raftsim.storm.storage_rules import StorageRules
 from raftsim.trace.event_json import plain
 from raftsim.trace.events import Event
 from raftsim.trace.file import Header, TraceWriter
@@ -183,13 +180,8 @@ class Execution:
         self._storm = Storm(plan.seed, self.setup, [self._hash_event, *observers], machine)
         self._closing = ClosingPhases(plan, self._storm)
         self.world = self._storm.world
-        self._rules = [
-            LeaderRules(self.world, self._storm.losses.history),
-            StorageRules(self.world),
-            ClientRules(self.world),
-        ]
-        if self.setup.autopilot:
-            self._rules.append(AutopilotRules(self.world))
+        history = self._storm.losses.history
+        stop_at_broken_rule(self.world, self._storm.raft_rules, history, autopilot=self.setup.autopilot)
         self.clients = Clients(self.world, self.setup.load, plan.seed, samples=self.world.samples)
         if self.setup.clients and self.world.samples is None:
             Readers(self.world, self.setup.load.mix.names(), plan.storm_s)
@@ -198,7 +190,6 @@ class Execution:
     def result(self) -> RunResult:
         try:
             verdict, failed_check, text = self._execute()
-            self._check_rules()
         except InvariantViolated as error:
             violation = error.violation
             verdict = "violated"
@@ -250,12 +241,6 @@ class Execution:
         if world.reference is not None and world.reference.skipped_replay:
             return "undecided", REPLAY, world.reference.skipped_replay
         return ("pass", "", "") if block is None else ("blocked", UNAVOIDABLE_BLOCK, str(block))
-
-    def _check_rules(self) -> None:
-        """Raise InvariantViolated for a broken rule. This comes last, because any harm that it did matters more."""
-        for violation in [self._storm.raft_rules.violation, *[rules.violation for rules in self._rules]]:
-            if violation is not None:
-                raise InvariantViolated(violation)
 
     def _final_values(self) -> dict[str, Any]:
         """Read the final value of every key that the clients used."""

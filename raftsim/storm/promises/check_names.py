@@ -27,3 +27,8 @@ MEMBERSHIP: Final = "linearizable membership"
 PROMPT_RESPONSES: Final = "prompt responses"
 # Without a fault, a transfer of leadership, or the leader's demotion or removal, leaves no request unknown.
 SMOOTH_HANDOVER: Final = "smooth handover"
+
+PROMISES: Final = (
+    *(LINEARIZABLE, STALE_READS, REQUESTED_CHANGES, NO_EFFECT, EXACTLY_ONCE),
+    *(LEASES, WATCHES, MEMBERSHIP, PROMPT_RESPONSES),
+)  # those that `check_rules` enables

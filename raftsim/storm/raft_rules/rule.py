@@ -157,5 +157,9 @@ COMPACT: Final = Rule(STORAGE_RULES, "compact")
 STORED_LOG: Final = Rule(STORAGE_RULES, "stored log")
 # A leader finishes sending a snapshot that it still has.
 FINISH_SNAPSHOT: Final = Rule(STORAGE_RULES, "finish sending a snapshot")
+# A server starts every snapshot that's due, even if its last one failed.
+TAKE_SNAPSHOTS: Final = Rule(STORAGE_RULES, "take due snapshots")
+# Every count that a server updates step by step matches what it counts.
+CACHED_COUNTS: Final = Rule(STORAGE_RULES, "cached counts")
 
 RULES: Final = tuple(value for value in list(globals().values()) if isinstance(value, Rule))

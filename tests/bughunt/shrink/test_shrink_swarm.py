@@ -6,6 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.bughunt.plans.plan_file import parse_plan, plan_text
 from raftsim.bughunt.shrink.budget import Budget
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
@@ -45,14 +46,16 @@ def shrink_first_failure(mutant, file, check=None):
 @pytest.mark.parametrize(
     ("mutant", "failed_check"),
     [
-        ("count-own-unsynced", "commit quorum"),
-        ("any-log-gets-the-vote", "up-to-date votes"),
+        ("count-own-unsynced", "storage rules"),
+        ("any-log-gets-the-vote", "election rules"),
         ("learners-count", "commit quorum"),
         ("no-opening-entry", "liveness"),
     ],
 )
 @pytest.mark.sampled(2)
-def test_swarm_failure_becomes_a_scenario(mutant, failed_check, tmp_path, capsys):
+def test_swarm_failure_becomes_a_scenario(mutant, failed_check, tmp_path, capsys, monkeypatch):
+    if failed_check == "liveness":  # A rule would end the run long before the repair.
+        monkeypatch.setattr(package(mutant).module("bughunt.swarm.swarm_run"), "stop_at_broken_rule", Mock())
     file = tmp_path / "small.yaml"
     assert shrink_first_failure(mutant, file, "convergence" if failed_check == "liveness" else failed_check) == 0
     seed = json.loads(capsys.readouterr().out)["seed"]

@@ -60,6 +60,8 @@ def test_correct_servers_pass(plan, fact):
 )
 def test_bug_is_detected(monkeypatch, plan, target, bug, problem):
     monkeypatch.setattr(f"raftsim.{target}", bug)
+    # A broken promise would end the run before these checks.
+    monkeypatch.setattr("raftsim.storm.promises.client_rules.ClientRules._broken", lambda *_: None)
     result = execute(plan)
     assert result.verdict == "violated"
     assert problem in result.text

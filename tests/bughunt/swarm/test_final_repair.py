@@ -93,13 +93,21 @@ def test_removed_servers_are_stopped_if_they_prevent_every_election(inspections,
     assert removed not in world.alive
 
 
+def test_convergence_failure_names_the_server_that_is_behind() -> None:
+    world = World(3)
+    follower = next(name for name in world.names if name != final_repair.elected(world))
+    world.crash(follower)
+    with pytest.raises(InvariantViolated, match=f"without faults: {follower} is down"):
+        final_repair.converge(world)
+
+
 def test_convergence_fails_early_if_there_is_no_progress() -> None:
     world = World(3)
     world.run(2.0)
     for name, other in permutations(world.names, 2):
         world.cut(name, other)
     world.run(5.0)  # until there is no leader
-    with pytest.raises(InvariantViolated, match="didn't converge"):
+    with pytest.raises(InvariantViolated, match=r"didn't converge .*: there's no leader"):
         final_repair.converge(world)
     assert world.now < 2 * final_repair.STUCK_S
 

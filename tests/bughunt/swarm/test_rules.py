@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from raftsim.bughunt.mutants.run_with_mutant import package
+from raftsim.bughunt.swarm.coverage import SNAPSHOT_FAILED
 from raftsim.bughunt.swarm.swarm_run import execute
 from raftsim.raft import election
 from raftsim.raft.messages import Vote
@@ -71,3 +72,18 @@ def test_timer_must_not_restart_for_a_rejected_candidate_with_a_higher_term(monk
         failed_plan, text = first_problem(execute, plan)
     assert text.endswith("(rule: keep the timer)")
     assert execute(failed_plan).verdict == "pass"
+
+
+def test_run_stops_at_the_first_broken_rule():
+    """Without its no-op entry, a leader also keeps the cluster from converging."""
+    result = package("no-opening-entry").module("bughunt.swarm.swarm_run").execute(plan_of({}))
+    assert result.text.endswith("(rule: start the term)")
+    assert result.text.startswith(f"at {result.virtual_s:.6f} s")
+
+
+def test_server_takes_a_snapshot_after_a_failed_one():
+    plan = plan_of({**SNAPSHOTS, **BUSY}, (1.0, "fail_snapshot", N1))
+    result = execute(plan)
+    assert (result.verdict, result.facts[SNAPSHOT_FAILED]) == ("pass", 1)
+    mutated = package("failed-snapshot-is-the-last").module("bughunt.swarm.swarm_run")
+    assert mutated.execute(plan).text.endswith("(rule: take due snapshots)")

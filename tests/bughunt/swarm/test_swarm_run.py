@@ -13,7 +13,7 @@ from tests import hashseeds
 from tests.bughunt.mutants.injection import force_stale_reads
 from tests.depth import scaled
 
-SEEDS = range(scaled(20, at_least=20))
+SEEDS = range(scaled(30, at_least=30))
 SHORT_S = 10.0
 
 

@@ -69,7 +69,7 @@ def test_sweep_with_a_mutant_prints_a_replay_command(tmp_path: Path) -> None:
     assert replay.endswith("-storm=5s -mutant=any-log-gets-the-vote")
     again = run(*replay.split(), f"-dir={tmp_path}")
     assert again.code == 1
-    assert "up-to-date votes" in again.out
+    assert "election rules" in again.out
 
 
 def test_interrupted_search_prints_partial_results(

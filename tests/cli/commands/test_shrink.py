@@ -132,12 +132,12 @@ def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: 
     assert line == f"shrink swarm -seed=10 -storm=4s -mutant={MUTANT}"
     assert run(*line.split(), "-budget=60", "-o", "small.yaml").code == 0
     text = Path("small.yaml").read_text()
-    assert text.startswith(f"# Fails the 'commit quorum' check with the mutant {MUTANT} at ")
+    assert text.startswith(f"# Fails the 'storage rules' check with the mutant {MUTANT} at ")
     replay = next(line for line in text.splitlines() if "Replay: " in line).partition("Replay: raftsim ")[2]
     assert replay.endswith(f" -mutant={MUTANT}")
     again = run(*replay.split())
     assert again.code == 1
-    assert "invariant commit quorum" in again.out
+    assert "(rule: durable index)" in " ".join(again.out.split())
 
 
 @pytest.mark.parametrize(

@@ -150,6 +150,23 @@ def autopilot_replaces_voter(seed: int) -> None:
     world.run(6)
 
 
+def snapshot_fails(seed: int) -> None:
+    """Fail a follower's first snapshot, and write enough for several more."""
+    world, _, follower, _ = _start(seed, node_settings=NodeSettings(snapshot_threshold_entries=10))
+    world.disk(follower).fail_next_save(lambda: True)
+    _write(world, 150)
+
+
+def appends_are_lost(seed: int) -> None:
+    """Write while a follower is isolated, so that the leader gives up on the Appends in flight."""
+    world, _, follower, _ = _start(seed)
+    world.isolate(follower)
+    _write(world, 3)
+    world.heal()
+    world.run(0.3)
+    _write(world, 60)
+
+
 def _start(
     seed: int,
     settings: Settings | None = None,
