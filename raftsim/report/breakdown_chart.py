@@ -51,6 +51,8 @@ def _series(breakdown: Breakdown, index: int, figure: FigureDistribution | None,
     band = [(value, high) for value, (_, high) in intervals] + [(value, low) for value, (low, _) in reversed(intervals)]
     # Each number sits at its own height, so that lines that coincide don't hide each other's.
     marker = points[round((len(points) - 1) * (index + 1) / (len(breakdown["rows"]) + 1))]
+    if figure["percentiles_s"][0] is None:  # No run finished, so a number on the left would make the row look fast.
+        marker = points[-1]
     return Series(label, points, color, dashes, band, (str(index + 1), marker))
 
 

@@ -6,6 +6,8 @@ from dataclasses import asdict, dataclass, field
 from math import inf
 from typing import Any, Final
 
+from raftsim.report.sweep_result import COMMIT_LATENCY
+
 PASS: Final = "pass"
 FAILED: Final = "failed"  # an invariant or an expectation was violated
 VACUOUS: Final = "vacuous"  # the run was vacuous, or its result couldn't be decided
@@ -61,10 +63,14 @@ class Result:
         """The failed check and its message, without the details that vary between seeds with the same bug."""
         return signature(self.failed_check, self.text if self.problem is None else self.problem)
 
+    def could_grow(self, name: str) -> bool:
+        """Whether the run ended too early to limit a figure. The commit latency is a median, which doesn't grow."""
+        return self.cut_short and not (name == COMMIT_LATENCY and self.figures.get(name) is not None)
+
     def cost_s(self, name: str) -> float | None:
         """Return a figure for ranking the run. It's infinite if the run is unfinished, and None if it doesn't apply."""
         figure = self.figures.get(name)
-        if self.cut_short or (figure is not None and figure.ongoing):
+        if self.could_grow(name) or (figure is not None and figure.ongoing):
             return inf
         return None if figure is None else figure.seconds
 

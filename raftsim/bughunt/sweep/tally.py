@@ -52,7 +52,7 @@ class Sample:
 def _add_figures(figures: dict[str, Distribution], result: Result) -> None:
     for name, figure in result.figures.items():
         distribution = figures.setdefault(name, Distribution())
-        distribution.add(result.seed, figure, passed=result.verdict == PASS, cut_short=result.cut_short)
+        distribution.add(result.seed, figure, passed=result.verdict == PASS, cut_short=result.could_grow(name))
 
 
 def _read_figures(plain: dict[str, Any]) -> dict[str, Distribution]:

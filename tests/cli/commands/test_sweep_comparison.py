@@ -124,7 +124,11 @@ def test_design_that_never_recovers_is_the_worst(sweep, replayed):
     assert re.search(r"^1 +3 +>=3.00 s +- +>=3.00 s .* 8/8$", out, re.MULTILINE)
     differences = json.loads(Path("x.json").read_text())["comparison"]["differences"]
     assert [each["better"] for each in differences if each["figure"] in ("no_leader", "failures")] == [1, 1]
-    assert "8 runs unfinished, 8 failed" in text_of(charts("x.html")[0])
+    assert [each["better"] for each in differences if each["figure"] == "commit_latency"] == [None]
+    chart, *_ = charts("x.html")
+    assert "8 runs unfinished, 8 failed" in text_of(chart)
+    never_recovers, recovers = (float(marker.get("cx")) for marker in chart.iter(f"{SVG}circle"))
+    assert never_recovers > recovers
     assert replayed(re.search("Replay: (.*)", out)[1])["verdict"] == "violated"
     assert main([*shlex.split(re.search("Shrink: raftsim (.*)", out)[1]), "-budget=2"]) == 0
     failed = [case.get("name") for case in ET.parse("x.xml").getroot()[0] if len(case)]
