@@ -59,7 +59,7 @@ def test_runs_have_the_same_digest(tier, tmp_path):
     assert lazy["digest"] == eager["digest"]
 
 
-@pytest.mark.parametrize("arguments", [("schema", "scenario"), ("mutants", "-list")], ids=" ".join)
+@pytest.mark.parametrize("arguments", [("schema", "scenario"), ("list",)], ids=" ".join)
 def test_catalogs_that_scan_modules_are_complete(arguments, tmp_path):
     assert run(*COMMAND, *arguments, cwd=tmp_path).stdout == run(*EAGER, *arguments, cwd=tmp_path).stdout
 
@@ -70,10 +70,14 @@ def test_catalogs_that_scan_modules_are_complete(arguments, tmp_path):
         ("run_simulated", RUN, True),
         ("_patch_functions", (*RUN, "-tier=agent"), False),
         ("prepare_process", ("agent", "-help"), False),
+        ("prepare_process", ("ui", "-help"), False),
+        ("prepare_process", ("var", "lock", "-help"), False),
+        ("prepare_process", ("cluster", "logs", "--follow=true", "-help"), False),
+        ("prepare_process", ("cluster", "logs", "-help"), True),
     ],
-    ids=["simulator", "virtual time", "server"],
+    ids=["simulator", "virtual time", "server", "ui", "lock", "followed logs", "logs"],
 )
-def test_nothing_is_deferred_in_virtual_time_or_in_a_server(function, arguments, is_deferring, tmp_path):
+def test_nothing_is_deferred_in_virtual_time_or_in_a_long_command(function, arguments, is_deferring, tmp_path):
     done = run(sys.executable, "-c", COUNT_DEFERRED, function, *arguments, cwd=tmp_path)
     assert (int(done.stderr) > 0) == is_deferring
 
