@@ -14,7 +14,6 @@ The fork server in `multiprocessing` can't do that. It's also shared with the us
 import gc
 import marshal
 import os
-import select
 import signal
 import socket
 import sys
@@ -24,6 +23,8 @@ from importlib import import_module
 from pkgutil import resolve_name
 from threading import Thread
 from typing import Final, NoReturn
+
+from raftsim.base import system
 
 READY: Final = b"ready\n"
 _REQUEST_BYTES: Final = 1 << 22  # more than Linux allows in a datagram
@@ -35,8 +36,11 @@ def serve(requests: socket.socket) -> bool:
     gc.freeze()  # A collection would copy every shared page.
     signal.signal(signal.SIGCHLD, _reap)
     os.write(1, READY)
+    inputs = system.poll()  # `select` rejects a descriptor above 1023, and the socket keeps the requester's number.
+    inputs.register(0, system.POLLIN)
+    inputs.register(requests, system.POLLIN)
     with requests:
-        while sys.stdin not in select.select([sys.stdin, requests], [], [])[0]:
+        while 0 not in dict(inputs.poll()):
             request, descriptors, flags, _ = socket.recv_fds(requests, _REQUEST_BYTES, _DESCRIPTORS)
             if not flags and os.fork() == 0:
                 break

@@ -18,7 +18,7 @@ from raftsim.local_cluster.local_node import ChildProcess, ClusterNode
 
 _PROGRAM: Final = ("raftsim.__main__:main", "raftsim.cli.main", "raftsim.cli.commands.agent", "ctypes", "uvloop")
 # The interpreter and the libraries read these variables when they're loaded, so a fork would ignore a change.
-_STARTUP_VARIABLES: Final = ("PYTHON", "LD_", "LANG", "LC_", "SSL_", "OPENSSL_", "AIOHTTP_", "COVERAGE_")
+_STARTUP_VARIABLES: Final = ("PYTHON", "LD_", "LANG", "LC_", "SSL", "OPENSSL_", "AIOHTTP_", "COVERAGE_")
 _INHERITED_STATUS: Final = re.compile(r"^(?:Umask|Uid|Gid|Groups|Cpus_allowed):.*", re.MULTILINE)
 
 

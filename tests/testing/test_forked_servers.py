@@ -30,6 +30,18 @@ if os.fork():
 sys.stdin.read()
 os._exit(0)
 """
+BUSY_OWNER = """
+import os, resource, sys
+from pathlib import Path
+from raftsim.base import system
+from raftsim.testing.cluster_reuse import Pool
+
+resource.setrlimit(resource.RLIMIT_NOFILE, (2048, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
+files = [os.open(os.devnull, os.O_RDONLY) for _ in range(1024)]
+cluster = Pool(Path(sys.argv[1])).acquire({"name": "test", "cluster": {"nodes": 1}})
+print(*system.command_line(cluster._local.nodes["n1"].process().pid), flush=True)
+os._exit(0)
+"""
 MACHINE = """
 import os
 from pathlib import Path
@@ -69,6 +81,12 @@ def test_servers_and_the_warm_process_die_with_their_owner(tmp_path):
         warm = ProcessId.of(parent_of(parent_of(servers[0].pid)))
         owner.kill()
         assert all(process.wait(PATIENCE_S) for process in (*servers, warm))
+
+
+def test_server_is_forked_even_if_its_owner_has_many_open_files(tmp_path):
+    assert "raftsim.base.fork_server" in subprocess.check_output(
+        [sys.executable, "-c", BUSY_OWNER, tmp_path], text=True
+    )
 
 
 def test_server_gets_the_current_directory_and_environment(pool, tmp_path, monkeypatch):
