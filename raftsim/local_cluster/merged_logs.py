@@ -4,9 +4,10 @@ import heapq
 import os
 import re
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
 from datetime import datetime
+from itertools import batched
 from operator import attrgetter
 from pathlib import Path
 from typing import BinaryIO, Final, NamedTuple
@@ -19,6 +20,7 @@ _POLL_S: Final = 0.1
 # A line starts with its time, except in a JSON log, where the time is one of the first fields.
 _TIME: Final = re.compile(r'(?: *|\{.*?"(?:ts|@timestamp)":")(\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-][\d:]+)?)')
 _BANNER_LINES: Final = 100  # the most lines that wait for the time of a later one
+_BATCH_LINES: Final = 500  # Printing each line on its own would take longer than reading it.
 
 
 class LogLine(NamedTuple):
@@ -27,10 +29,10 @@ class LogLine(NamedTuple):
     text: str  # without the newline
 
 
-def merged_logs(directory: Path, names: Collection[str] = (), *, follow: bool = False) -> Iterator[LogLine | None]:
-    """Yield the lines of these servers' logs, or of every server's. Raises ClusterError or OSError.
+def merged_logs(directory: Path, names: Collection[str] = (), *, follow: bool = False) -> Iterator[Sequence[LogLine]]:
+    """Yield batches of lines from these servers' logs, or from every server's. Raises ClusterError or OSError.
 
-    With `follow`, it also yields None whenever it has caught up, and only ends when the cluster is destroyed.
+    With `follow`, it yields an empty batch whenever it has caught up, and only ends when the cluster is destroyed.
     """
     logs: dict[str, _Log] = {}
     with ExitStack() as files:
@@ -38,12 +40,11 @@ def merged_logs(directory: Path, names: Collection[str] = (), *, follow: bool = 
             for name in names or [node.name for node in load_plan(directory).nodes]:
                 if name not in logs:
                     logs[name] = files.enter_context(closing(_Log(name, directory / name / LOG)))
-            yield from heapq.merge(
-                *(log.new_lines(is_last=not follow) for log in logs.values()), key=attrgetter("time")
-            )
+            lines = heapq.merge(*(log.new_lines(is_last=not follow) for log in logs.values()), key=attrgetter("time"))
+            yield from batched(lines, _BATCH_LINES, strict=False)
             if not follow:
                 return
-            yield None
+            yield ()
             time.sleep(_POLL_S)
 
 
@@ -73,7 +74,8 @@ class _Log:
             is_banner = not logged_at and (banner or not self._time or text.startswith(STARTING))
             banner.append(text)
             if not is_banner or len(banner) >= _BANNER_LINES:
-                yield from (LogLine(self._time, self._server, line) for line in banner)
+                for line in banner:
+                    yield LogLine(self._time, self._server, line)
                 banner.clear()
         if banner and self._file is not None:  # The server hasn't logged anything since, or it failed to start.
             self._time = os.fstat(self._file.fileno()).st_mtime
@@ -108,7 +110,8 @@ def _lines(file: BinaryIO, *, is_last: bool) -> Iterator[str]:
 
 
 def _time_of(text: str) -> float | None:
-    if match := _TIME.match(text):
-        with suppress(ValueError):
-            return datetime.fromisoformat(match[1]).timestamp()
-    return None
+    match = _TIME.match(text)
+    try:
+        return datetime.fromisoformat(match[1]).timestamp() if match else None
+    except ValueError:
+        return None

@@ -29,8 +29,8 @@ def at(second, text):
     return f"    2026-01-01T00:00:0{second}.000Z [INFO]  {text}\n"
 
 
-def last_words(lines):
-    return [line.text.split()[-1] for line in takewhile(bool, lines)]
+def last_words(batches):
+    return [line.text.split()[-1] for batch in takewhile(bool, batches) for line in batch]
 
 
 def test_lines_without_a_time_stay_with_their_neighbors(directory):
@@ -72,3 +72,10 @@ def test_command_names_and_colors_each_server(directory):
     assert logs() == f"n2 | {at(1, 'a')}n1 | {at(2, 'b')}"
     assert logs("n1") == at(2, "b")
     assert [line[:5] for line in logs("-force-color").splitlines()] == ["\x1b[33m", "\x1b[36m"]
+
+
+def test_command_prints_long_logs_whole_and_escaped(directory):
+    for second, server in enumerate(("n2", "n1")):
+        append(directory, server, "".join(at(second, f"\x1b[2J{number}") for number in range(700)))
+    done = raftsim("cluster", "logs", env={"RAFTSIM_HOME": str(directory.parents[1])})
+    assert [line.split()[-1] for line in done.stdout.splitlines()] == [rf"\x1b[2J{n}" for n in range(700)] * 2

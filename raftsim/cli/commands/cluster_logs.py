@@ -1,6 +1,6 @@
 """`raftsim cluster logs`: prints the logs of a local cluster's servers."""
 
-import sys
+from functools import cache
 
 import click
 
@@ -32,11 +32,11 @@ def logs(*, name: str | None, follow: bool, nodes: tuple[str, ...]) -> None:
         raise Failure(f"{nodes[0]} has no log yet")
     positions = {server: position for position, server in enumerate(local.nodes)}
     width = max(map(len, positions))
-    for line in merged_logs(local.directory, [node.plan.name for node in selected], follow=follow):
-        if line is None:
-            sys.stdout.flush()
-        elif len(selected) == 1:
-            print(line.text)
-        else:
-            position = positions.setdefault(line.server, len(positions))
-            print(in_server_color(f"{line.server:<{width}} |", position), line.text)
+
+    @cache
+    def prefix(server: str) -> str:
+        position = positions.setdefault(server, len(positions))
+        return "" if len(selected) == 1 else in_server_color(f"{server:<{width}} |", position) + " "
+
+    for lines in merged_logs(local.directory, [node.plan.name for node in selected], follow=follow):
+        print("".join(f"{prefix(line.server)}{line.text}\n" for line in lines), end="", flush=True)
