@@ -10,6 +10,7 @@ from raftsim.bughunt.plans.plan_file import parse_plan, plan_text
 from raftsim.bughunt.single_run.plan_runner import swarm_of
 from raftsim.cli.main import main
 from raftsim.scenario.language import swarm_plans
+from tests.bughunt.agent_swarm.plans import fault, plan_of
 
 PLAN = """\
 schema: raftsim.swarm-plan/1
@@ -134,3 +135,11 @@ def test_error_shortens_and_escapes_a_value(word, capsys):
     assert "\\nFORGED" in output
     assert "\nFORGED" not in output
     assert "q" * 200 not in output
+
+
+def test_trace_is_checked_after_a_server_gave_up_joining(capsys):
+    plan = plan_of(fault(0, "reject_connections", "all", 7), join_limit="retry_max", storm_s=8)
+    Path("plan.yaml").write_text(plan_text(plan, "plan.yaml"))
+    assert main(["run", "plan.yaml", "-trace=run.jsonl"]) == 0
+    assert "gave up after" in Path("run.jsonl").read_text()
+    assert main(["judge", "run.jsonl"]) == 0, capsys.readouterr().out
