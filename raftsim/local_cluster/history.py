@@ -3,7 +3,7 @@
 import json
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
@@ -33,6 +33,13 @@ _LINES: Final = {
     MEMBERS: re.compile(rf"{_TIME}raftsim\.raft: {log_markers.CONFIG_IN_EFFECT} (index=\d+ .*)"),
     RECOVERY: re.compile(rf"{_TIME}(?:{_OWN_RECOVERY}|{_PRODUCT_RECOVERY})(.*peers\.json)"),
 }
+# Text that each kind's lines contain. Most lines aren't events, and this rules them out much faster than the patterns.
+_MARKERS: Final = {
+    ROLE: ".raft: ",
+    REQUEST: log_markers.REQUEST_ANSWERED,
+    MEMBERS: log_markers.CONFIG_IN_EFFECT,
+    RECOVERY: "peers.json",
+}
 _RECOVERED_MEMBERS: Final = re.compile(r" Members: (.+?)\. The log ends at index (\d+)")
 _NON_VOTER: Final = " (non-voter)"
 
@@ -53,10 +60,7 @@ class HistoryEvent:
 def read_history(directory: Path, plan: Plan) -> list[HistoryEvent]:
     """Return the cluster's full history in chronological order."""
     events = [HistoryEvent(one.time, one.what, one.node, step=one.step) for one in action_log.read(directory)]
-    for node in plan.all_nodes:
-        for path in _logs_of(directory, node.name):
-            events += _read_log(path, node.name)
-    return sorted(events, key=lambda event: event.time)
+    return sorted([*events, *_logged_events(directory, plan, _LINES)], key=lambda event: event.time)
 
 
 def incomplete_logs(directory: Path, plan: Plan) -> list[str]:
@@ -93,14 +97,14 @@ def _logs_of(directory: Path, name: str) -> list[Path]:
 
 
 def _events_in(logs: Sequence[Path]) -> str:
-    timed = (line for path in logs for line in _lines(path) if re.match(_TIME, line))
-    # The first line shows `incomplete_logs` how far back the events go.
-    return next(timed, "") + "".join(line for line in timed if _is_worth_keeping(line))
+    lines = (line for path in logs for line in _lines(path))
+    first = next((line for line in lines if re.match(_TIME, line)), "")  # shows `incomplete_logs` how far back they go
+    return first + "".join(filter(_is_worth_keeping, lines))
 
 
 def _is_worth_keeping(line: str) -> bool:
     is_workload = _LINES[REQUEST].match(line) and "[DEBUG]" in line
-    return not is_workload and any(pattern.match(line) for pattern in _LINES.values())
+    return not is_workload and any(_MARKERS[what] in line and _LINES[what].match(line) for what in _LINES)
 
 
 def _first_time(logs: Sequence[Path]) -> float:
@@ -117,10 +121,16 @@ def _lines(path: Path) -> Iterator[str]:
         yield from log
 
 
-def _read_log(path: Path, node: str) -> Iterator[HistoryEvent]:
+def _logged_events(directory: Path, plan: Plan, kinds: Collection[str]) -> Iterator[HistoryEvent]:
+    for node in plan.all_nodes:
+        for path in _logs_of(directory, node.name):
+            yield from _read_log(path, node.name, kinds)
+
+
+def _read_log(path: Path, node: str, kinds: Collection[str]) -> Iterator[HistoryEvent]:
     for line in _lines(path):
-        for what, pattern in _LINES.items():
-            if match := pattern.match(line):
+        for what in kinds:
+            if _MARKERS[what] in line and (match := _LINES[what].match(line)):
                 time = datetime.fromisoformat(match[1]).timestamp()
                 recovered = _recovered_members(line) if what == RECOVERY else None
                 details = _details(line[match.end() :]) if what == REQUEST else None
@@ -187,8 +197,8 @@ def was_member(directory: Path, plan: Plan, name: str, before_index: int, *, as_
         return any(action.what == action_log.START and action.node == name for action in action_log.read(directory))
     ids = {node.name: node.id for node in plan.all_nodes}
     logged_by: defaultdict[Membership, set[str]] = defaultdict(set)
-    for event in read_history(directory, plan):
-        logged = membership(event.detail) if event.what == MEMBERS else None
+    for event in _logged_events(directory, plan, [MEMBERS]):
+        logged = membership(event.detail)
         if logged and logged.index < before_index and node.id in (logged.voters if as_voter else logged.all):
             logged_by[logged].add(ids[event.node])
     # A server logs a configuration before it's committed, so an addition that only reached a minority proves nothing.
