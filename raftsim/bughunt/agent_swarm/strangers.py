@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import count
 from typing import Any, Final
 
+from raftsim.agent_sim.process import Process
 from raftsim.agent_sim.recorder import Recorder
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.oracle.results import STRANGERS
@@ -47,6 +48,7 @@ class Strangers:
         self._residents: dict[str, str] = {}  # the names of the running strangers, by IP address
         self._vacant: set[str] = set()  # as of the last update
         self._answers: dict[tuple[str, str], Sequence[str]] = {}  # the last good ones, by server and listed hostname
+        self._with_data: dict[str, Process] = {}  # each server's last process that was seen to have data
         self._resolved_at: dict[str, float] = {}  # when a listed hostname last led to each IP address
 
     def start(self) -> None:
@@ -127,8 +129,15 @@ class Strangers:
         for times in (self._resolved_at, self._deployment.balanced_at):
             yield from (ip for ip, time in times.items() if world.now <= time + CONNECT_S)
         for (name, _), ips in self._answers.items():
-            if world.is_up(name) and not has_data(world, name):  # Its attempt lasts until its next lookup.
+            if world.is_up(name) and not self._has_data(name):  # Its attempt lasts until its next lookup.
                 yield from ips
+
+    def _has_data(self, name: str) -> bool:
+        """Reading a disk is slow, and a process that has data keeps it."""
+        process = self._world.servers[name].process
+        if process is not None and self._with_data.get(name) is not process and has_data(self._world, name):
+            self._with_data[name] = process
+        return process is not None and self._with_data.get(name) is process
 
     def _current_configs(self) -> Iterator[Config]:
         """Yield each leader's configuration, and the committed one that it may still return to."""
