@@ -18,6 +18,8 @@ from raftsim.machine.acl_records import Policy, PolicyData
 # The prefix for every kind of object, because earlier releases hide policies whose names start with it.
 _PREFIX: Final = "role-"
 _PLAIN: Final = "policy:"  # escapes a token's policy name that would otherwise look like an object
+# In a token, this means that its list of policies is empty rather than absent. It's a role that never exists.
+EMPTY_LIST: Final = _PREFIX + "00000000-0000-0000-0000-000000000000"
 _NAME: Final = "Role"  # this key is invalid in rules, so a regular policy can't be mistaken for a role
 _POLICIES: Final = "Policies"
 
@@ -61,7 +63,7 @@ def _unescaped(name: str) -> str:
 
 def role_ids(policies: Iterable[str]) -> list[str]:
     """Return the IDs of the roles in a token's policy list."""
-    return [name.removeprefix(_PREFIX) for name in policies if is_object(name)]
+    return [name.removeprefix(_PREFIX) for name in policies if is_object(name) and name != EMPTY_LIST]
 
 
 def put_role_command(id: str, name: str, description: str, policies: Sequence[str]) -> bytes:

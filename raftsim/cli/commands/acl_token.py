@@ -111,7 +111,13 @@ def create(
     """
     if bool(path) != bool(accessor):
         raise Failure("Error creating token: -accessor and the path to the secret must be used together")
-    document = {"Name": name, "Type": type, "Global": is_global, "Policies": list(policies), "ExpirationTTL": ttl}
+    document = {
+        "Name": name,
+        "Type": type,
+        "Global": is_global,
+        "Policies": list(policies) or None,
+        "ExpirationTTL": ttl,
+    }
     if roles := _links(role_ids, role_names):
         document["Roles"] = roles
     if path:

@@ -10,7 +10,7 @@ from raftsim.http.go_values import duration
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.machine.acl_policy import rules_json
 from raftsim.machine.acl_records import PolicyData, TokenData
-from raftsim.machine.acl_roles import Role, plain_policies, role_ids
+from raftsim.machine.acl_roles import EMPTY_LIST, Role, plain_policies, role_ids
 from raftsim.machine.base import Slices
 
 ZERO_TIME: Final = "0001-01-01T00:00:00Z"
@@ -49,7 +49,7 @@ def token_stub(token: TokenData, roles: Mapping[str, str] | None) -> dict[str, A
         "AccessorID": token["accessor"],
         "Name": token["name"],
         "Type": token["type"],
-        "Policies": plain_policies(token["policies"]) or None,
+        "Policies": plain_policies(token["policies"]) or ([] if EMPTY_LIST in token["policies"] else None),
         "Roles": links or None,
         "Global": token["is_global"],
         "Hash": _hash(token),

@@ -34,7 +34,8 @@ def token_body(request: HttpRequest) -> Mapping[str, Any]:
     body = decode_body(request, _TOKEN_TYPE)
     check_fields(body, _TOKEN_TYPE, **_KINDS)
     check_strings(body.get("policies") or [], f"{_TOKEN_TYPE}.policies")
-    return {**body, "policies": acl_roles.stored_policies(body.get("policies") or [])}
+    policies = body.get("policies")
+    return {**body, "policies": acl_roles.stored_policies(policies or []), "has_empty_list": policies == []}
 
 
 def with_role_links(body: Mapping[str, Any], existing_roles: Mapping[str, Role]) -> Mapping[str, Any]:
@@ -122,6 +123,8 @@ def token_attributes(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...]
         raise invalid("token", "token type must be client or management")
     if len(policies) > MAX_POLICIES_PER_TOKEN:
         raise invalid("token", f"a token can have at most {MAX_POLICIES_PER_TOKEN} policies")
+    if body.get("has_empty_list") and len(policies) < MAX_POLICIES_PER_TOKEN:
+        policies = (*policies, acl_roles.EMPTY_LIST)
     return name, type, policies, bool(body.get("global"))
 
 

@@ -173,4 +173,19 @@ def test_empty_and_repeated_values_read_back(server: AclServer) -> None:
     assert server.token("twice", "twice")["Policies"] == ["twice", "twice"]
     assert server.ask("PUT", "/v1/namespace/bare", {"Name": "bare", "Meta": {}, "Capabilities": {}}).status == 200
     namespace = server.ask("GET", "/v1/namespace/bare").json
+    server.ask("DELETE", "/v1/namespace/bare")
     assert (namespace["Meta"], set(namespace["Capabilities"].values())) == ({}, {None})
+
+
+@pytest.mark.parametrize("policies", [[], None])
+def test_token_without_policies_reads_back_as_written(server: AclServer, policies: list[str] | None) -> None:
+    server.policy("members", MEMBERS)
+    link = role(server, f"linked-{policies is None}".lower(), "members")
+    for fields in ({"Type": "management"}, {"Type": "client", "Roles": [{"ID": link["ID"]}]}):
+        made = server.ask("PUT", "/v1/acl/token", {**fields, "Policies": policies}).json
+        stored = server.ask("GET", f"/v1/acl/token/{made['AccessorID']}").json
+        assert made["Policies"] == stored["Policies"] == policies
+        assert len(stored["Roles"] or ()) == len(fields.get("Roles", ()))
+        assert may_read_members(server, made)
+        server.ask("DELETE", f"/v1/acl/token/{made['AccessorID']}")
+    assert server.ask("PUT", "/v1/acl/token", {"Type": "client", "Policies": policies}).status == 400
