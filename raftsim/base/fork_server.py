@@ -17,7 +17,6 @@ import os
 import signal
 import socket
 import sys
-import time
 from contextlib import suppress
 from importlib import import_module
 from pkgutil import resolve_name
@@ -34,23 +33,23 @@ _DESCRIPTORS: Final = 8
 def serve(requests: socket.socket) -> bool:
     """Return True in each new process, which should run the program, and False in this one when it's done."""
     gc.freeze()  # A collection would copy every shared page.
-    signal.signal(signal.SIGCHLD, _reap)
+    signal.signal(system.SIGCHLD, _reap)
     os.write(1, READY)
     inputs = system.poll()  # `select` rejects a descriptor above 1023, and the socket keeps the requester's number.
     inputs.register(0, system.POLLIN)
     inputs.register(requests, system.POLLIN)
     with requests:
         while 0 not in dict(inputs.poll()):
-            request, descriptors, flags, _ = socket.recv_fds(requests, _REQUEST_BYTES, _DESCRIPTORS)
-            if not flags and os.fork() == 0:
+            request, descriptors, flags, _ = system.recv_fds(requests, _REQUEST_BYTES, _DESCRIPTORS)
+            if not flags and system.fork() == 0:
                 break
             for descriptor in descriptors:
                 os.close(descriptor)
         else:
             return False
-    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    signal.signal(system.SIGCHLD, signal.SIG_DFL)
     connection, *streams = descriptors
-    if pid := os.fork():
+    if pid := system.fork():
         for stream in streams:
             os.close(stream)
         _monitor(pid, connection)
@@ -61,7 +60,7 @@ def serve(requests: socket.socket) -> bool:
 
 def _reap(*_: object) -> None:
     with suppress(ChildProcessError):
-        while os.waitpid(-1, os.WNOHANG)[0]:
+        while os.waitpid(-1, system.WNOHANG)[0]:
             pass
 
 
@@ -81,7 +80,7 @@ def _exit_when_closed(connection: int) -> NoReturn:
 
 def _take_over(streams: list[int], directory: str, environment: dict[str, str], arguments: list[str]) -> None:
     """Give this process what it would have inherited from the requester."""
-    os.setsid()
+    system.setsid()
     for number, stream in enumerate(streams):  # They arrive in ascending order, so none is overwritten too early.
         os.dup2(stream, number)
         if stream != number:
@@ -89,7 +88,7 @@ def _take_over(streams: list[int], directory: str, environment: dict[str, str], 
     os.chdir(directory)
     os.environ.clear()
     os.environ.update(environment)
-    time.tzset()
+    system.tzset()
     sys.argv[1:] = arguments
 
 

@@ -28,18 +28,20 @@ if sys.platform == "win32" or sys.platform == "emscripten":  # emscripten is Pyt
     resource: Any
 
     def __getattr__(name: str) -> Any:
-        is_unix_only = name.isupper() or name in {"fcntl", "resource", "pread", "pwrite", "poll"}
+        forking = {"fork", "setsid", "tzset", "send_fds", "recv_fds"}
+        is_unix_only = name.isupper() or name in {"fcntl", "resource", "pread", "pwrite", "poll", *forking}
         raise OSError(errno.ENOSYS, NEEDS_UNIX) if is_unix_only else AttributeError(name)
 
 else:
     import fcntl
     import resource
-    from os import pread, pwrite, set_blocking
+    from os import WNOHANG, fork, pread, pwrite, set_blocking, setsid
     from select import poll
     from signal import (
         ITIMER_REAL,
         ITIMER_VIRTUAL,
         SIGALRM,
+        SIGCHLD,
         SIGCONT,
         SIGHUP,
         SIGINT,
@@ -51,7 +53,8 @@ else:
         SIGVTALRM,
         setitimer,
     )
-    from socket import AF_UNIX
+    from socket import AF_UNIX, recv_fds, send_fds
+    from time import tzset
 
     TERMINATION_SIGNALS: tuple[int, ...] = (SIGINT, SIGTERM, SIGHUP)
 

@@ -56,7 +56,7 @@ def repeat_lost_interrupts() -> None:
 
 
 def _interrupt_main_thread() -> None:
-    if system.IS_WINDOWS:
+    if sys.platform == "win32":
         interrupt_main()
     else:  # Only a real signal ends a blocking call.
         signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)

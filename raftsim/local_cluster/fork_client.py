@@ -3,7 +3,6 @@
 import atexit
 import marshal
 import os
-import signal
 import socket
 import subprocess
 from collections.abc import Sequence
@@ -11,6 +10,7 @@ from threading import Lock
 from typing import Any, Final
 
 from raftsim.agent.process import DEAD, ProcessId
+from raftsim.base import system
 from raftsim.base.fork_server import READY
 from raftsim.base.forking import close_in_children
 
@@ -64,7 +64,7 @@ class ForkedProcess:
         with connection, other_end:
             connection.settimeout(None)  # The program may have set a default.
             other_end.settimeout(None)
-            socket.send_fds(requests, [request], [other_end.fileno(), *descriptors])
+            system.send_fds(requests, [request], [other_end.fileno(), *descriptors])
             other_end.close()
             if not (pid := connection.recv(_NUMBER_BYTES)):
                 raise OSError("the fork server didn't start the process")
@@ -82,13 +82,13 @@ class ForkedProcess:
 
     def kill(self) -> None:
         if self.id:
-            self.id.signal(signal.SIGKILL)
+            self.id.signal(system.SIGKILL)
 
     def wait(self) -> int:
         with self._lock:
             if self.returncode is None:
                 code = os.read(self._connection, _NUMBER_BYTES)
-                self.returncode = int(code) if code else -signal.SIGKILL  # A tied process dies with its monitor.
+                self.returncode = int(code) if code else -system.SIGKILL  # A tied process dies with its monitor.
                 connection, self._connection = self._connection, -1
                 os.close(connection)
             return self.returncode
