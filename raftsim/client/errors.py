@@ -22,7 +22,8 @@ class Refused(ClientError):
 class Unknown(ClientError):
     """The request may have taken effect, or may still take effect later.
 
-    Read the current state before you repeat it. `reason` is a short phrase such as "leadership lost" or "timed out".
+    After `Unknown`, read the current state before you repeat the request. `reason` is a short phrase such as
+    "leadership lost" or "timed out".
     """
 
     def __init__(self, reason: str) -> None:

@@ -54,7 +54,7 @@ class Locks:
     For a release command, `apply` returns {"released": bool}, which is False if the lock wasn't held or had a different
     owner.
 
-    It supports these queries, whose "index" is the log index of the last change to any lock:
+    `Locks` supports these queries, whose "index" is the log index of the last change to any lock:
 
     - ("owner", name) returns {"owner": str or None, "token": int, "index": int}.
     - ("list",) returns {"locks": [[name, owner, token], ...], "index": int}, sorted by name.

@@ -8,9 +8,9 @@ from typing import Any
 class Between:
     """Limit an argument to a range that includes both ends, as in `Annotated[Decimal, Between(0, 1000, places=2)]`.
 
-    It applies to numbers, dates, times, and durations. `places` limits a `Decimal`'s digits after the point. A call
-    outside the range is refused before it's replicated. Fields, results, and committed calls aren't checked, so you can
-    narrow the range at any time.
+    `Between` applies to numbers, dates, times, and durations. `places` limits a `Decimal`'s digits after the point. A
+    call outside the range is refused before it's replicated. Fields, results, and committed calls aren't checked, so
+    you can narrow the range at any time.
     """
 
     low: Any

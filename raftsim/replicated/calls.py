@@ -20,8 +20,8 @@ def _method_of(function: Callable[..., Any]) -> Method:
 class Call[R]:
     """A command or query with its arguments, such as `Call(Bank.balance, "alice")`.
 
-    Pass it to a `send` method if you need options that `call` doesn't have. Raises TypeError if the method isn't a
-    command or a query, or if the arguments don't fit its parameters. The server checks their types.
+    Pass a `Call` to a `send` method if you need options that `call` doesn't have. Raises TypeError if the method isn't
+    a command or a query, or if the arguments don't fit its parameters. The server checks their types.
     """
 
     def __init__[**P](self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs) -> None:

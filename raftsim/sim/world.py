@@ -68,8 +68,8 @@ class World(Simulation[Host]):
     - `down` lists the servers that shouldn't be started.
     - `held` returns the initial contents of a server's disk, given the server name and the initial configuration.
     - `links` overrides `network` for individual one-way links, keyed by (src, dst) server names.
-    - `founded=False` starts from a bootstrap that a release before 0.5.0 left unfinished, whose configuration doesn't
-      list the disks. The initial servers can't elect a leader until all of them have reached each other.
+    - `founded=False` starts from a stored initial configuration that doesn't identify the servers' disks. The initial
+      servers then can't elect a leader until all of them have reached each other.
     - `compared` checks the servers' results against a reference state machine that never restarts. A query is only
       checked if its server applied the latest command and hasn't restored a snapshot since.
     - `listener` creates a listener for state machine changes each time a server starts, given the server name.
@@ -130,7 +130,7 @@ class World(Simulation[Host]):
         self._timers: dict[tuple[str, float], float] = {}  # start times, keyed by server and deadline
         self._contacts = Contacts(self.hosts, self.network, super().submit, self.after)
         self.initial_names = self.names
-        self._has_founders = not founded
+        self._has_founders = not founded  # as in a bootstrap that a release before 0.5.0 left unfinished
         self._genesis = initial(
             Server(info.id, info.address, first_incarnation(info.id) if founded else 0)
             for info in map(self._members.add, self.names)

@@ -15,9 +15,9 @@ _MARKER: Final = "_raftsim_on_every_replica"
 def on_every_replica[F: Callable[[Any, Any], object]](method: F) -> F:
     """Mark a method of a `ClusterStateMachine` that asserts something about the state machine.
 
-    It receives a server's instance of your class whenever that server has applied a command. The server may be behind
-    the others. The method must not change the instance or use the cluster. With `derive_calls`, it also receives the
-    instance that's tested without a cluster.
+    An `@on_every_replica` method receives a server's instance of your class whenever that server has applied a command.
+    The server may be behind the others. The method must not change the instance or use the cluster. With
+    `derive_calls`, it also receives the instance that's tested without a cluster.
     """
     if inspect.iscoroutinefunction(method) or inspect.isgeneratorfunction(method):
         raise TypeError(f"{method.__name__} would never run, because it's a coroutine or a generator")

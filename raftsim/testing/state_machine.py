@@ -115,9 +115,9 @@ def _storms(draw: st.DrawFn) -> list[Step]:
 class ClusterStateMachine(RuleBasedStateMachine):
     """Injects faults into a simulated cluster, changes its membership, and writes and reads variables.
 
-    Subclass it, add rules that use `self.cluster`, and assign the subclass's `TestCase` to a name that starts with
-    `Test`. Raft's invariants are checked after every event. Each example ends by repairing the cluster, calling
-    `check_final_state`, running the `verify` step, and checking `expect`.
+    Subclass `ClusterStateMachine`, add rules that use `self.cluster`, and assign the subclass's `TestCase` to a name
+    that starts with `Test`. Raft's invariants are checked after every event. Each example ends by repairing the
+    cluster, calling `check_final_state`, running the `verify` step, and checking `expect`.
 
     After a pass, pytest's summary shows what the examples did. Anything that had no effect gets a `VacuousTestWarning`.
     """

@@ -35,8 +35,8 @@ def membership_changes() -> st.SearchStrategy[Step]:
 def faults(draw: st.DrawFn, most: int = MAX_STEPS, *, membership: bool = False) -> list[Step]:
     """Generate lists of steps that inject or clear server, link, disk, and clock faults, or let time pass.
 
-    These faults never make a disk lose data. Failing lists shrink to be as short as possible. With `membership`, the
-    lists also contain `membership_changes`.
+    The steps from `faults` never make a disk lose data. Failing lists shrink to be as short as possible. With
+    `membership`, the lists also contain `membership_changes`.
     """
     # None comes first because failing examples shrink toward the first element.
     choices = [*[None] * 4, *LISTED_FAULTS, *(CHANGES if membership else ())]

@@ -33,8 +33,9 @@ from raftsim.virtual.sockets import CLIENT
 class VirtualCluster(Awaited, FixtureCluster):
     """A cluster of simulated servers that your program can reach, in virtual time.
 
-    Its methods are those of `Cluster`, except that you await the ones that let time pass, and `default_within` is 20
-    seconds. You can pass `client`, the host that the program runs on, to `isolate`, `partition`, and `link`.
+    `VirtualCluster` has the same methods as `Cluster`, except that you await the ones that let time pass, and
+    `default_within` is 20 seconds. You can pass `client`, the host that the program runs on, to `isolate`, `partition`,
+    and `link`.
     """
 
     def __init__(
