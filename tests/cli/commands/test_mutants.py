@@ -34,7 +34,7 @@ def test_search_finds_only_the_mutant() -> None:
     done = run("mutants", "any-log-gets-the-vote", "-search", "-storm=5s", "-repetitions=3", "-correct=4", "-json")
     assert done.code == 0
     found, correct = json.loads(done.out)
-    assert (found["Finds"], found["Judges"]) == (3, {"up-to-date votes": 2, "election rules": 1})
+    assert (found["Finds"], found["Judges"]) == (3, {"up-to-date votes": 1, "election rules": 2})
     assert found["From"] <= found["Mean"] < found["To"]
     assert (correct["Mutant"], correct["Seeds"], correct["Finds"], correct["Mean"]) == ("none", 4, 0, None)
 

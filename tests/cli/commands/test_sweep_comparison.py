@@ -119,7 +119,7 @@ def test_99th_percentile_of_100_seeds_is_marked_as_rough(sweep):
 
 
 def test_design_that_never_recovers_is_the_worst(sweep, replayed):
-    text = "steps: [put: 2, pause: follower, pause: leader, {until: {leader: one}, within: 3s}]"
+    text = "steps: [until: {leader: one}, put: 2, pause: follower, pause: leader, {until: {leader: one}, within: 3s}]"
     out = sweep(text, SIZES, "-seeds=0..7", "-report=x.html", "-junit=x.xml", code=1)
     assert re.search(r"^1 +3 +>=3.00 s +- +>=3.00 s .* 8/8$", out, re.MULTILINE)
     differences = json.loads(Path("x.json").read_text())["comparison"]["differences"]
