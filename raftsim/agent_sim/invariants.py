@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from raftsim.check.all_checkers import INVARIANTS, Checkers
-from raftsim.check.expected_state import ExpectedServer, Limits
+from raftsim.check.expected_state import ExpectedServer, Limits, corrupted_snapshot
 from raftsim.check.server_errors import NoException
 from raftsim.check.violation import Violation
 from raftsim.raft.config import Config
@@ -11,7 +11,7 @@ from raftsim.raft.log import Restored
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.storage.identity import Identity
-from raftsim.trace.events import ERROR, WIPE, Event
+from raftsim.trace.events import ERROR, FAULT, WIPE, Event
 
 
 @dataclass(frozen=True)
@@ -43,6 +43,7 @@ class Invariants:
         self._names: dict[str, str] = {}  # by server ID
         self._replicas: dict[Identity, _Replica] = {}  # in the order of their latest starts
         self._running: dict[str, _Replica] = {}  # by host
+        self._latest: dict[str, _Replica] = {}  # by host, even if it's down
 
     def introduce(self, host: str, identity: Identity, restored: Restored) -> None:
         """Attribute a host's events to the server that's about to start on it.
@@ -54,7 +55,7 @@ class Invariants:
         expected.swap_disk(replica.state)
         if not replica.state.known and (source := self._recovered_from(identity)):
             expected.add_survivor(source.checkers.expected, source.state, restored.snapshot, _latest_config(restored))
-        self._replicas[identity] = self._running[host] = replica
+        self._replicas[identity] = self._running[host] = self._latest[host] = replica
 
     def checkers_of(self, host: str) -> Checkers | None:
         """Return the checkers of the history that a host's server is running in, if any."""
@@ -90,6 +91,10 @@ class Invariants:
         if event.kind == ERROR:  # Clients and agents without a cluster can also fail.
             message = f"{event.node} failed: {event.subject}"
             self.violations.append(Violation(NoException.name, event.time, event.node, message))
+        elif event.kind == FAULT and (corrupted := corrupted_snapshot(event.subject)):
+            host, index = corrupted
+            if host in self._latest:
+                self._latest[host].state.corrupt_index = index
         elif event.kind != WIPE and event.node in self._running and not self.violations:
             replica = self._running[event.node]
             name = replica.state.name

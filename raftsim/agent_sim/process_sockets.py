@@ -33,6 +33,7 @@ class ProcessSockets(Network):
         self.local_ip = interface.ip
         self.timeline = interface.subnet.timeline
         self.wake = wake
+        self.accept_errors: list[OSError] = []  # what the next calls to `accept` raise
 
     def resolve(self, host: str | bytes | None) -> str:
         ip = host.decode() if isinstance(host, bytes) else host or ANY_IP
@@ -53,12 +54,26 @@ class ProcessSockets(Network):
             assert isinstance(sock, _Socket)
             sock.reset()
 
+    def count_accepted(self, port: int) -> int:
+        """Return how many connections the process has accepted on `port` and not yet closed."""
+        accepted = [sock for sock in self.open.values() if isinstance(sock, _Socket) and sock.is_accepted]
+        return sum(sock.getsockname()[1] == port for sock in accepted)
+
     def _allocate(self) -> TcpSocket:
         return _Socket.__new__(_Socket)
 
 
 class _Socket(TcpSocket):
     _network: ProcessSockets
+    is_accepted = False
+
+    def accept(self) -> tuple[socket.socket, Address]:
+        if self._network.accept_errors:
+            raise self._network.accept_errors.pop(0)
+        accepted, address = super().accept()
+        assert isinstance(accepted, _Socket)
+        accepted.is_accepted = True
+        return accepted, address
 
     def setsockopt(self, *arguments: Any) -> None:
         level, option, value = arguments

@@ -8,7 +8,9 @@ import asyncio
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing, contextmanager, suppress
 from typing import Any, BinaryIO, Final
+from weakref import WeakSet
 
+from raftsim.base.counts import Recount
 from raftsim.http.errors import HttpError
 from raftsim.http.server_interface import AgentView
 from raftsim.network.event_loop import first_result
@@ -32,6 +34,7 @@ class BackgroundWork:
         self._agent = agent
         self._time_slices = time_slices
         self._free_slots = MAX_TRANSFERS
+        self._transfer_files: WeakSet[BinaryIO] = WeakSet()
         # Tasks that are sending to or receiving from a client, with the time each one started.
         self._waiting_on_client: dict[asyncio.Task[Any], float] = {}
 
@@ -46,9 +49,13 @@ class BackgroundWork:
         self._free_slots -= 1
         try:
             with self.files.temporary_file() as file:
+                self._transfer_files.add(file)
                 yield file
         finally:
             self._free_slots += 1
+
+    def recount(self) -> Iterator[Recount]:
+        yield "transfers", MAX_TRANSFERS - self._free_slots, sum(not file.closed for file in self._transfer_files)
 
     @contextmanager
     def with_client(self) -> Iterator[None]:

@@ -3,11 +3,12 @@
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from aiohttp import web
 
+from raftsim.base.counts import Recount, recount_each
 from raftsim.http.client_connection import TOO_MANY, TOO_MANY_FROM_CLIENT, ClientConnection
 from raftsim.http.errors import HttpError
 from raftsim.http.interceptor import Interceptor
@@ -170,6 +171,11 @@ class HttpServer:
         self._timer.cancel()
         self._listener = self._timer = None
         return True
+
+    def recount(self) -> Iterator[Recount]:
+        addresses = (connection.address for connection in self._open.values())
+        yield from recount_each("HTTP connections from", self._per_client, addresses)
+        yield from self._responder.recount()
 
     def _admit(self, connection: ClientConnection) -> bytes | None:
         """Accept a new connection and return None, or return the response to reject it with."""

@@ -7,9 +7,10 @@ process is running as the same server.
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 
+from raftsim.base.counts import Recount, recount_each
 from raftsim.machine.acl_records import digest
 from raftsim.network import listening
 from raftsim.network.acceptor import ListeningPort
@@ -80,6 +81,9 @@ class Listener:
         self._stopping = True
         for connection in self._open:
             connection.drop()
+
+    def recount(self) -> Iterator[Recount]:
+        return recount_each("RPC connections from", self._addresses, (each.remote for each in self._open))
 
     def made(self, connection: Inbound) -> None:
         self._open[connection] = None

@@ -3,10 +3,11 @@
 import asyncio
 import logging
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from random import Random
 from typing import Final
 
+from raftsim.base.counts import Recount
 from raftsim.network.addresses import endpoint
 from raftsim.network.outbound_connection import Outbound
 from raftsim.network.rpc_port import RpcPort
@@ -93,6 +94,9 @@ class Link:
             self._queued_bytes = 0
             if (transport := self._transport()) is not None:
                 transport.writelines(frames)
+
+    def recount(self) -> Iterator[Recount]:
+        yield f"bytes queued for {self.address}", self._queued_bytes, sum(map(len, self._queue))
 
     def redial(self) -> None:
         """Dial immediately instead of waiting for the next attempt. Call this when the peer is known to be up."""

@@ -13,11 +13,12 @@ direction of the connection that the peer dialed. It carries nothing else, so th
 
 import asyncio
 import secrets
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from random import Random
 from typing import Final, Protocol
 
+from raftsim.base.counts import Recount
 from raftsim.network.acceptor import Acceptor
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.dialer import Dialer
@@ -156,6 +157,11 @@ class TcpNetwork:
         self._is_holding = False
         for link in self._links.values():
             link.flush()
+
+    def recount(self) -> Iterator[Recount]:
+        yield from self._listener.recount()
+        for link in self._links.values():
+            yield from link.recount()
 
     def announce_entries(self) -> None:
         """Stop introducing this server as an empty founder."""

@@ -4,9 +4,11 @@ A wrong count is rarely visible at first, because it only shifts a limit. The le
 because the rule `limits` checks them at every commit.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import Final
 
+from raftsim.base.counts import Recount
 from raftsim.raft.log import size_of
 from raftsim.server.node_view import NodeParts
 
@@ -24,15 +26,15 @@ class Sample:
         return self._syncs % _INTERVAL == 0
 
 
-def find_wrong_count(node: NodeParts) -> str:
+def find_wrong_count(node: NodeParts, others: Iterable[Recount] = ()) -> str:
     """Describe a wrong count in a clause without a subject, or return "". Call this between two inputs."""
-    for noun, cached, actual in _counts(node):
+    for noun, cached, actual in chain(_counts(node), others):
         if cached != actual:
             return f"counts {cached} {noun}, but has {actual}"
     return ""
 
 
-def _counts(node: NodeParts) -> Iterator[tuple[str, int, int]]:
+def _counts(node: NodeParts) -> Iterator[Recount]:
     log, compaction = node.raft.log, node.compaction
     yield "log entries", log.last_index - log.base_index, len(log.slice(log.base_index, log.last_index + 1))
     for progress in node.raft.progress.values():

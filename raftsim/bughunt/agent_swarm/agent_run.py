@@ -163,8 +163,10 @@ class AgentRun:
             self._check_counts(event)
 
     def _check_counts(self, event: Event) -> None:
-        agent = self.world.servers[event.node].agent
-        if agent is not None and (problem := find_wrong_count(agent.node.parts)):
+        host = self.world.servers[event.node]
+        if host.agent is None or host.process is None:
+            return
+        if problem := find_wrong_count(host.agent.node.parts, host.agent.recount(host.process.sockets.count_accepted)):
             self._rules.report(event.node, event.time, RuleBroken(CACHED_COUNTS, problem))
 
     def _check_exit(self, event: Event) -> None:

@@ -41,7 +41,7 @@ _TURNS: Final = (
     _Turn("lose_client", {"connections": (100,)}, _SLOW_DISKS),
     _Turn("second_outage", {}, {**_TOLERANT, **_SLOW_SNAPSHOTS, "short_waits": (False,)}),
     _Turn("degraded", {}, _TOLERANT),
-    _Turn("survive_errors", {}, {"snapshot_threshold": (4, 10)}),
+    _Turn("survive_errors", {}, {"snapshot_threshold": (4, 10), "acl": (True,)}),
     _ANY,
     # Servers whose settings no longer describe the cluster. An operator who updated them would hide that.
     _Turn("recover", {"survivors": (1, 1, 2)}, {**_TOLERANT, **_CONFIGURED_CLUSTER}),

@@ -1,4 +1,4 @@
-"""The drill that fails each file operation that a server can do without. It must stay up, and try again."""
+"""The drill that causes the errors that a server can survive. It must stay up, and its work must resume."""
 
 import errno
 from collections.abc import AsyncIterator, Callable
@@ -6,13 +6,17 @@ from contextlib import asynccontextmanager
 from functools import partial
 from typing import Final
 
-from raftsim.agent_sim.disk import LOG_DIR
+from raftsim.agent_sim.disk import LOG_DIR, SERVER_DIR
 from raftsim.bughunt.agent_swarm.cluster_operator import Operator
+from raftsim.bughunt.agent_swarm.expiry import RESTORE_EXPIRED, TOKEN_EXPIRED, find_unexpired
 from raftsim.bughunt.agent_swarm.procedures import grow, load_data, stop_gracefully
+from raftsim.bughunt.agent_swarm.repair import find_health_problem
 from raftsim.bughunt.agent_swarm.stored_logs import logs_by_history
 from raftsim.server.storage import commit_marker, disk_probe, peer_protocols
 from raftsim.server.storage.files import TEMPORARY
+from raftsim.server.storage.inspection import inspect
 from raftsim.server.storage.layout import SNAPSHOTS
+from raftsim.server.storage.snapshot_file import name_of
 from raftsim.sim.simulated_files import os_error
 
 RESUMES: Final = "work resumes"
@@ -21,19 +25,37 @@ SNAPSHOT_FAILED: Final = "a server survived a failed snapshot"
 PROBE_FAILED: Final = "a server survived a failed disk probe"
 PROTOCOLS_FAILED: Final = "a server survived a failure to store its peers' protocols"
 COMMIT_INDEX_FAILED: Final = "a shutdown survived a failure to store the commit index"
-FACTS: Final = (SNAPSHOT_FAILED, PROBE_FAILED, PROTOCOLS_FAILED, COMMIT_INDEX_FAILED)
+ACCEPT_FAILED: Final = "a server survived a failure to accept a connection"
+SNAPSHOT_CORRUPTED: Final = "a server survived a corrupt snapshot"
+FACTS: Final = (
+    SNAPSHOT_FAILED,
+    PROBE_FAILED,
+    PROTOCOLS_FAILED,
+    COMMIT_INDEX_FAILED,
+    ACCEPT_FAILED,
+    SNAPSHOT_CORRUPTED,
+    RESTORE_EXPIRED,
+    TOKEN_EXPIRED,
+)
 
 _RESUME_S: Final = 15.0
 
 
 async def survive_errors(operator: Operator, server: str) -> None:
-    [name] = operator.deployment.select(server, operator.rng)
+    [name] = operator.deployment.select(server, operator.rng) or operator.deployment.members[:1]  # no follower
     await _fail_snapshot(operator, name)
     await _fail_probe(operator, name)
+    await _fail_accept(operator, name)
     await _fail_peer_protocols(operator, name)
     async with _failing_once(operator, name, COMMIT_INDEX_FAILED, lambda path: commit_marker.FILE in path):
         await stop_gracefully(operator, name)
+    corrupt_index = _corrupt_newest_snapshot(operator, name)
     operator.deployment.start(name)
+    await operator.until(partial(find_health_problem, operator))
+    if corrupt_index:
+        await _wait_for_snapshot(operator, name, corrupt_index, "taking a snapshot after a corrupt one")
+    if problem := await find_unexpired(operator):
+        operator.fail(RESUMES, problem)
 
 
 async def _fail_snapshot(operator: Operator, name: str) -> None:
@@ -44,18 +66,53 @@ async def _fail_snapshot(operator: Operator, name: str) -> None:
     def is_own_snapshot(path: str) -> bool:
         return f"/{SNAPSHOTS}/" in path and path.endswith(TEMPORARY)
 
-    def snapshot_index() -> int:
-        return logs_by_history(operator.world, [name])[0][0].snapshot_index
-
-    async def find_problem(failed_after: int) -> str:
-        await load_data(operator, threshold, 0)
-        return "" if snapshot_index() > failed_after else f"{name}'s last snapshot is still at index {failed_after}"
-
     async with _failing_once(operator, name, SNAPSHOT_FAILED, is_own_snapshot) as has_failed:
         while not has_failed():
             await load_data(operator, 1, 0)
-    async with operator.within(_RESUME_S, RESUMES, "taking a snapshot after a failed one"):
-        await operator.until(partial(find_problem, snapshot_index()))
+    await _wait_for_snapshot(operator, name, _snapshot_index(operator, name), "taking a snapshot after a failed one")
+
+
+def _corrupt_newest_snapshot(operator: Operator, name: str) -> int:
+    """Return the snapshot's index, or 0 if the stopped server has none that its log and older snapshot can replace."""
+    disk = operator.world.disk(name)
+    stored = inspect(SERVER_DIR, disk.files, segment_bytes=0)
+    if not stored.snapshots:
+        return 0
+    *older, (newest, _) = stored.snapshots
+    if stored.restored.base_index > (older[-1][0].index if older else 0):
+        return 0  # It came from the leader.
+    path = SERVER_DIR / "raft" / SNAPSHOTS / name_of(newest.term, newest.index)
+    disk.rot(path.as_posix(), len(disk.files.read(path)) // 2)
+    operator.deployment.facts[SNAPSHOT_CORRUPTED] += 1
+    return newest.index
+
+
+def _snapshot_index(operator: Operator, name: str) -> int:
+    return logs_by_history(operator.world, [name])[0][0].snapshot_index
+
+
+async def _wait_for_snapshot(operator: Operator, name: str, after_index: int, task: str) -> None:
+    async def find_problem() -> str:
+        await load_data(operator, operator.deployment.setup.snapshot_threshold, 0)
+        index = _snapshot_index(operator, name)
+        return "" if index > after_index else f"{name}'s last snapshot is still at index {index}"
+
+    async with operator.within(_RESUME_S, RESUMES, task):
+        await operator.until(find_problem)
+
+
+async def _fail_accept(operator: Operator, name: str) -> None:
+    process = operator.world.servers[name].process
+    if process is None:
+        return
+    operator.world.recorder.record_fault("operator", f"exhaust the files of {name}")
+    errors = process.sockets.accept_errors
+    errors.append(OSError(errno.EMFILE, "Too many open files"))
+    async with operator.within(_RESUME_S, RESUMES, "accepting connections after a failure"):
+        while errors:
+            await operator.reconnect()
+            await operator.insist("GET", "/v1/status/leader?stale", via=name)
+    operator.deployment.facts[ACCEPT_FAILED] += 1
 
 
 async def _fail_probe(operator: Operator, name: str) -> None:

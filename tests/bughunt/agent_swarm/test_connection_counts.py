@@ -1,47 +1,54 @@
 """The counts that an agent keeps outside its node match their sources, while faults break its connections."""
 
-from collections import Counter
 from random import Random
+
+import pytest
 
 from raftsim.agent.output_queue import OutputQueue
 from raftsim.bughunt.agent_swarm.agent_run import execute
+from raftsim.http.background_work import BackgroundWork
 from raftsim.http.http_server import HttpServer
+from raftsim.network.acceptor import ListeningPort
 from raftsim.network.inbound_connection import Listener
 from raftsim.network.peer_link import Link
 from raftsim.replicated import decoded_calls
-from tests.bughunt.agent_swarm.plans import fault, plan_of
+from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
 
-RECOUNTS = {
-    HttpServer: lambda server: (server._per_client, Counter(each.address for each in server._open.values())),
-    Listener: lambda listener: (listener._addresses, Counter(each.remote for each in listener._open)),
-    Link: lambda link: (link._queued_bytes, sum(map(len, link._queue))),
-}
+PLAN = plan_of(
+    *((0, "user", {"kind": kind, "interval_s": 0.2, "lifetime": 1}) for kind in ("client", "http")),
+    (2, "back_up", {"stale": False}),
+    fault(3, "reset_connections", "leader"),
+    fault(4, "power_off", "follower", 1),
+)
 
 
-def test_connections_and_queued_frames(monkeypatch):
-    owners, wrong, used = [], [], set()
+def test_counts_are_right_at_every_sync(monkeypatch):
+    monkeypatch.setattr("raftsim.storm.cached_counts._INTERVAL", 1)
+    passes(PLAN)
 
-    def tracked(initialize):
-        def __init__(owner, *arguments, **keywords):  # noqa: N807
-            initialize(owner, *arguments, **keywords)
-            owners.append(owner)
 
-        return __init__
+@pytest.mark.parametrize(
+    ("owner", "method", "leak", "noun"),
+    [
+        (HttpServer, "_on_lost", lambda self, each: self._per_client.update([each.address]), "HTTP connections from"),
+        (Listener, "lost", lambda self, each: self._addresses.update([each.remote]), "RPC connections from"),
+        (Link, "flush", lambda self: setattr(self, "_queued_bytes", 1), "bytes queued"),
+        (ListeningPort, "_release", lambda self, _: setattr(self._share, "open", self._share.open + 1), "files for"),
+        (BackgroundWork, "file", lambda self: setattr(self, "_free_slots", self._free_slots - 1), "1 transfers"),
+    ],
+)
+def test_swarm_finds_a_leak(owner, method, leak, noun, monkeypatch):
+    original = getattr(owner, method)
 
-    def recount(_event):
-        for owner in owners:
-            cached, actual = RECOUNTS[type(owner)](owner)
-            if cached != actual:
-                wrong.append((owner, cached, actual))
-            if actual:
-                used.add(type(owner))
+    def leaking(*arguments):
+        result = original(*arguments)
+        leak(*arguments)
+        return result
 
-    for kind in RECOUNTS:
-        monkeypatch.setattr(kind, "__init__", tracked(kind.__init__))
-    users = [(0, "user", {"kind": kind, "interval_s": 0.5, "lifetime": 1}) for kind in ("client", "http")]
-    faults = fault(2, "reset_connections", "leader"), fault(3, "power_off", "leader", 1)
-    assert execute(plan_of(*users, *faults), [recount]).verdict == "pass"
-    assert (wrong, used) == ([], set(RECOUNTS))
+    monkeypatch.setattr(owner, method, leaking)
+    text = execute(PLAN).text
+    assert noun in text
+    assert text.endswith("(rule: cached counts)")
 
 
 def test_decoded_calls(monkeypatch):

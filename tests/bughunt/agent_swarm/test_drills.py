@@ -2,17 +2,23 @@
 
 import pytest
 
+from raftsim.agent_sim.disk import Disk
 from raftsim.bughunt.agent_swarm import survived_errors
 from raftsim.bughunt.agent_swarm.agent_run import STAYS_UP, execute, generate
 from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.mutants.run_with_mutant import package
+from raftsim.bughunt.plans.plan_file import plan_text
+from raftsim.network.acceptor import ListeningPort
 from raftsim.network.disk_threads import DiskThreads
 from raftsim.server.commit_probes import CommitProbes
 from raftsim.server.compaction import Compaction
+from raftsim.server.restore_expiry import RestoreExpiry
 from raftsim.server.storage import commit_marker
+from raftsim.server.token_expiry import TokenExpiry
 from tests.bughunt.agent_swarm.plans import passes, plan_of
+from tests.cli.terminal import run
 
-ERRORS = plan_of(drill={"action": "survive_errors", "server": "follower"}, snapshot_threshold=4)
+ERRORS = plan_of(drill={"action": "survive_errors", "server": "follower"}, snapshot_threshold=4, acl=True)
 
 
 def test_first_seeds_have_outages_that_outlast_dead_after():
@@ -30,8 +36,10 @@ def test_consecutive_seeds_have_the_main_drills_and_slow_hardware(first):
     assert any(setup.has_slow_dns for setup in setups)
 
 
-def test_server_survives_every_error():
-    assert set(passes(ERRORS).facts) >= set(survived_errors.FACTS)
+@pytest.mark.parametrize("servers", [1, 3])
+def test_server_survives_every_error(servers):
+    plan = plan_of(**ERRORS.setup, servers=servers)
+    assert set(passes(plan).facts) >= set(survived_errors.FACTS)
 
 
 @pytest.mark.parametrize(
@@ -47,6 +55,44 @@ def test_work_must_resume_after_an_error(owner, handler, is_failure, task, monke
     result = execute(ERRORS)
     assert result.failed_check == survived_errors.RESUMES
     assert task in result.text
+
+
+@pytest.mark.parametrize(("owner", "problem"), [(RestoreExpiry, "abandoned restore"), (TokenExpiry, "expired token")])
+def test_leader_must_clean_up(owner, problem, monkeypatch):
+    monkeypatch.setattr(owner, "tick", lambda *_: None)
+    result = execute(ERRORS)
+    assert result.failed_check == survived_errors.RESUMES
+    assert problem in result.text
+
+
+def test_port_must_accept_connections_after_an_error(monkeypatch):
+    pause = ListeningPort._pause
+    monkeypatch.setattr(ListeningPort, "_pause", lambda port: pause(port) or port._cancel_retry())
+    assert "accepting connections after a failure" in execute(ERRORS).text
+
+
+def test_server_must_start_with_a_corrupt_snapshot(monkeypatch):
+    monkeypatch.setattr("raftsim.server.storage.snapshots.CorruptSnapshot", ZeroDivisionError)  # Nothing catches it.
+    result = execute(ERRORS)
+    assert result.failed_check == STAYS_UP
+    assert ".snap" in result.text
+
+
+@pytest.mark.integration
+def test_trace_with_a_corrupt_snapshot_passes(tmp_path):
+    plan, trace = tmp_path / "plan.yaml", tmp_path / "trace.jsonl"
+    plan.write_text(plan_text(ERRORS, plan.name))
+    assert run("run", str(plan), f"-trace={trace}").code == 0
+    assert '"rot"' in trace.read_text()
+    judged = run("judge", str(trace))
+    assert judged.code == 0, judged.out
+
+
+def test_only_a_fault_excuses_an_older_snapshot(monkeypatch):
+    monkeypatch.setattr(Disk, "rot", lambda disk, path, offset: disk.files.disk.rot(path, offset))
+    result = execute(ERRORS)
+    assert result.failed_check == "restored as written"
+    assert "but the newest that it had persisted" in result.text
 
 
 def test_peer_protocols_must_be_stored_after_an_error(monkeypatch):
