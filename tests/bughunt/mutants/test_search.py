@@ -3,18 +3,21 @@
 `raftsim mutants -search` measures how quickly each mutant is found. See docs/reference/mutants.md.
 """
 
+from unittest.mock import Mock
+
 import pytest
 
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage
+from raftsim.bughunt.sweep import mutant_hunt
 from raftsim.bughunt.sweep.mutant_hunt import hunt
-from raftsim.storm.promises.check_names import PROMISES
-from raftsim.storm.raft_rules.rule import RULES
 
 pytestmark = pytest.mark.integration
 
 
 SEEDS = 40
 STORM_S = 10.0
-RULE_CHECKS = {*(rule.check for rule in RULES), *PROMISES}  # A broken rule may end the run first.
+# Only rules are expected to find these. For the others, the rules are off, because one would end the run first.
+FOUND_BY_RULES = {"early-change", "failed-snapshot-is-the-last", "inflight-bytes-leak", "min-quorum-ignored"}
 FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't find the mutant
     ("vote-forgotten", {"one vote per term"}, 0),
     ("any-log-gets-the-vote", {"up-to-date votes", "election rules"}, 0),
@@ -44,10 +47,17 @@ FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't
 
 
 @pytest.mark.parametrize(("id", "checkers", "seed"), FOUND, ids=[id for id, *_ in FOUND])
-def test_swarm_finds_the_mutant(id: str, checkers: set[str], seed: int) -> None:
+def test_swarm_finds_the_mutant(id: str, checkers: set[str], seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    def without_rules(mutant: str) -> MutatedPackage:
+        package = MutatedPackage(mutant)
+        monkeypatch.setattr(package.module("bughunt.swarm.swarm_run"), "stop_at_broken_rule", Mock())
+        return package
+
+    if id not in FOUND_BY_RULES:
+        monkeypatch.setattr(mutant_hunt, "MutatedPackage", without_rules)
     found = hunt(id, range(seed, seed + SEEDS), 1, STORM_S)
     assert found.finds, f"not found in {found.seeds} seeds"
-    assert set(found.failed_checks) <= checkers | RULE_CHECKS
+    assert set(found.failed_checks) <= checkers
 
 
 @pytest.mark.parametrize(
