@@ -50,7 +50,7 @@ class Operator(Protocol):
     def confirm_loss(self, plan: RecoveryPlan, disks: Disks) -> None: ...
 
     def confirm_abandon(self, plan: RecoveryPlan) -> None:
-        """The outdated servers have a quorum of their own, so they may have writes that the survivor lacks."""
+        """The outdated servers may have writes that the survivor lacks, or have a quorum that can accept some."""
 
     def confirm_wipe(self, names: Sequence[str]) -> None:
         """These servers regained the old history's quorum during an interruption, so they may have new writes."""
@@ -93,7 +93,7 @@ class Recovery:
             return
         self._reject_pending_peers()
         plan, disks = self._inspect()
-        if _old_history_has_quorum(plan, disks):
+        if _abandons_writes(plan, disks):
             self._operator.confirm_abandon(plan)
         for step in (*self._undo_faults(plan), *self._quorum_steps(plan)):
             self._operator.show_step(step)
@@ -130,7 +130,7 @@ class Recovery:
         journal = self._unfinished_recovery()
         self._reject_pending_peers()
         plan, disks = self._inspect()
-        if not journal and _old_history_has_quorum(plan, disks):
+        if not journal and _abandons_writes(plan, disks):
             self._operator.confirm_abandon(plan)
         self._do(self._undo_faults(plan))
         self._try(self._quorum_steps(plan))
@@ -345,6 +345,10 @@ def _loses_no_more(plan: RecoveryPlan, confirmed: RecoveryPlan) -> bool:
     """Return whether a changed plan stays within the loss that was announced, which is all that -yes accepts."""
     has_same_histories = (plan.survivor.history, plan.outdated) == (confirmed.survivor.history, confirmed.outdated)
     return plan.is_forced and has_same_histories and plan.survivor.end >= confirmed.survivor.end
+
+
+def _abandons_writes(plan: RecoveryPlan, disks: Disks) -> bool:
+    return bool(plan.rivals) or _old_history_has_quorum(plan, disks)
 
 
 def _old_history_has_quorum(plan: RecoveryPlan, disks: Disks) -> bool:

@@ -24,13 +24,15 @@ class RecoveryPlan:
     members: Mapping[str, bool]  # the members after a forced recovery, each with whether it's a voter
     lost: tuple[str, ...]  # voters that no longer have the disk that holds their vote
     outdated: tuple[str, ...]  # servers whose data is from an earlier history
+    # Those whose history `why` wouldn't give up by itself, because it may have writes that the survivor lacks.
+    rivals: tuple[str, ...] = field(compare=False)
     external: tuple[Server, ...]  # members that aren't local servers, so their disks are unknown
 
 
 def plan_recovery(processes: Sequence[LocalProcess], logs: Sequence[StoredLog]) -> RecoveryPlan:
     """Plan for the latest recovery's history. Raises ClusterError if there's no single one.
 
-    `why` may prefer another history. Its plan then starts with wiping this one, which is the operator's decision.
+    `why` may prefer another history, or leave the choice open. That's the operator's decision (see `rivals`).
     """
     current = {log.name: log for log in newest_history(logs)}
     replicas = [local_replica(process) for process in processes]
@@ -49,5 +51,6 @@ def plan_recovery(processes: Sequence[LocalProcess], logs: Sequence[StoredLog]) 
         members={name: id in voters for id, name in names.items() if id in staying},
         lost=tuple(sorted(names.get(id, id) for id in {*config.voters, *config.outgoing} - intact)),
         outdated=tuple(log.name for log in logs if log.name not in current),
+        rivals=tuple(holder.name for other in others if not kept.replaces(other) for holder in other.holders),
         external=tuple(server for server in config.servers if server.id not in names),
     )

@@ -59,9 +59,14 @@ def loss_question(plan: RecoveryPlan) -> Question:
 
 def abandon_question(plan: RecoveryPlan) -> Question:
     old, survivor = listed(plan.outdated), plan.survivor.name
+    problem = f"may have other writes on {listed(plan.rivals)}" if plan.rivals else f"still has a quorum on {old}"
+    alternative = (plan.rivals or plan.outdated)[0]
     return Question(
-        f"The cluster from before {survivor}'s recovery still has a quorum on {old}",
-        [f"Clients will no longer see the writes that only the old cluster has. Its data stays on {old}."],
+        f"The cluster from before {survivor}'s recovery {problem}",
+        [
+            f"Clients will no longer see the writes that only the old cluster has. Its data stays on {old}.",
+            f"To keep the old cluster instead, follow the steps from 'raftsim why -keep={alternative}'.",
+        ],
         f"Continue with {survivor}'s cluster, without {old}?",
     )
 

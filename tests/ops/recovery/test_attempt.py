@@ -399,6 +399,22 @@ def test_inaccessible_survivor_does_not_cause_a_second_recovery(start):
     assert recover(cluster, "late").questions == []
 
 
+def test_later_writes_without_a_quorum_are_only_abandoned_after_confirmation(start):
+    cluster = start()
+    cluster.kill("n3")
+    write(cluster, "later")
+    cluster.kill_all()
+    cluster.wipe("n2")
+    peers_path(cluster.nodes["n3"]).write_text(sole_peer(cluster, "n3"))
+    cluster.restart("n3")
+    cluster.kill("n3")
+    declining = Operator(on_confirm=Mock(side_effect=Killed))
+    with pytest.raises(Killed):
+        Recovery(cluster, declining).run()
+    assert (declining.questions, declining.steps) == ([("n1",)], [])
+    assert Recovery(cluster, Operator()).run().outdated == ("n1",)
+
+
 @pytest.mark.integration
 def test_working_cluster_is_only_abandoned_after_confirmation(start):
     cluster = start()

@@ -11,7 +11,7 @@ from raftsim.ops.why.stored_state import with_log
 from raftsim.products.observation import LocalProcess
 from raftsim.raft.config import Change, enter_joint, of, simple
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
-from raftsim.server.history import History
+from raftsim.server.history import History, Recovery
 
 THREE, FIVE = of(*"abc"), of(*"abcde")
 
@@ -90,3 +90,12 @@ def test_no_log_is_chosen_without_evidence():
         plan()
     with pytest.raises(ClusterError, match="'x' on a and 'y' on b"):
         plan(log("a", history=History("x", 1)), log("b", history=History("y", 1)))
+
+
+@pytest.mark.parametrize(("old_write", "rivals"), [((2, 9), ()), ((2, 10), ()), ((2, 11), ("b",)), ((3, 4), ("b",))])
+def test_earlier_history_is_a_rival_if_it_has_writes_that_the_recovery_lacks(old_write, rivals):
+    history = History("second", 1)
+    recovery = Recovery(History("first"), history, term=2)
+    recovered = log("a", of("a"), end=(3, 12), last_write=(2, 10), history=history, recovery=recovery)
+    result = plan(recovered, log("b", end=old_write))
+    assert (result.outdated, result.rivals) == (("b",), rivals)
