@@ -54,7 +54,7 @@ class FreshIndexes:
         if not raft.ready or applied < raft.term_start_index or self._proposed_term == raft.term:
             return False
         try:
-            raft.propose(continuity.recovery_command(self._recoveries, self._time_us()))
+            raft.propose(continuity.recovery_command(self._recoveries, _time_us(self._clock.wall_ns())))
         except Busy, Rejected:
             return False
         self._proposed_term = raft.term
@@ -69,11 +69,8 @@ class FreshIndexes:
         """As the leader, raise the index of a restore from another history. Raises Busy or Rejected."""
         min_index, same_history = continuity.decode_prepare_restore(announcement)
         if not same_history:
-            index = min(continuity.fresh_index(min_index, self._time_us()), continuity.MAX_INDEX)
+            index = restored_index(min_index, self._clock.wall_ns())
             self._raft.propose(continuity.prepare_restore_command(index, same_history=False))
-
-    def _time_us(self) -> int:
-        return min(max(self._clock.wall_ns() // 1000, 0), MAX_CHOSEN_INDEX)
 
     def advance(self, index: int, entry: Entry) -> bool:
         """If a committed entry is a recovery's command, do one slice of its work. Return whether it can be applied."""
@@ -89,3 +86,12 @@ class FreshIndexes:
     def forget(self) -> None:
         """Discard unfinished work, because a snapshot supersedes it."""
         self._slices = None
+
+
+def restored_index(known_index: int, wall_ns: int) -> int:
+    """Return the index at which a restore from another history continues, given the lowest one that it needs."""
+    return min(continuity.fresh_index(known_index, _time_us(wall_ns)), continuity.MAX_INDEX)
+
+
+def _time_us(wall_ns: int) -> int:
+    return min(max(wall_ns // 1000, 0), MAX_CHOSEN_INDEX)

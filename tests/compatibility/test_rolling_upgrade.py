@@ -172,6 +172,34 @@ async def test_removals_during_an_upgrade_lose_no_writes_and_stay_in_effect(tmp_
     await check_under_load(upgrade_with_removals, tmp_path, size=5, rejoins=True)
 
 
+@pytest.mark.live
+@pytest.mark.upgrade
+def test_restore_through_an_upgraded_follower_continues_above_another_cluster(tmp_path):
+    (tmp_path / "other").mkdir()
+    (other,) = create_servers(tmp_path / "other", size=1, rejoins=False)
+    old = source_of(PREVIOUS_RELEASE, tmp_path / "old")
+    item = {"Items": {"k": "v"}}
+    try:
+        other.start(old)
+        wait_until(lambda: other.request("PUT", "/v1/var/key", item))
+        with urllib.request.urlopen(f"http://{other.http}/v1/operator/snapshot", timeout=PATIENCE_S) as response:
+            archive = response.read()
+        issued = max(other.request("PUT", "/v1/var/key", item)["ModifyIndex"] for _ in range(50))
+    finally:
+        other.end(signal.SIGKILL)
+    leader, follower = servers = create_servers(tmp_path, size=2, rejoins=False)
+    try:
+        leader.start(old)
+        follower.start(REPOSITORY)
+        wait_until(lambda: leads(leader, servers) and follower.request("PUT", "/v1/var/key", item))
+        urllib.request.urlopen(f"http://{follower.http}/v1/operator/snapshot", archive, PATIENCE_S).close()
+        for server in servers:
+            assert issued < server.request("GET", "/v1/var/key")["ModifyIndex"] < 2**53
+    finally:
+        for server in servers:
+            server.end(signal.SIGKILL)
+
+
 def create_servers(directory, *, size, rejoins):
     ports = free_ports("127.0.0.1", 2 * size)
     rpcs = {f"n{number}": f"127.0.0.1:{port}" for number, port in enumerate(ports[:size], 1)}

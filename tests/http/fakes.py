@@ -127,6 +127,9 @@ class FakeNode(NodeView):
     def acl_replay(self) -> None:
         return None
 
+    def has_member_before(self, _protocol: int) -> bool:
+        return False
+
     def has_initial_config(self, name: str) -> bool:  # noqa: ARG002
         return False
 

@@ -18,11 +18,12 @@ from raftsim.http.query import Query
 from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead, text_response
 from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.autopilot_config import AUTOPILOT
+from raftsim.machine.continuity import RECOVERY_SINCE
 from raftsim.machine.replicated_config import ConfigKind
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.user_errors import MachineError
 from raftsim.server import requests
-from raftsim.server.fresh_indexes import MAX_CHOSEN_INDEX
+from raftsim.server.fresh_indexes import MAX_CHOSEN_INDEX, restored_index
 from raftsim.server.operator_restore import INVALID_STATE, MAX_BYTES, Step, restore_steps
 from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState
 from raftsim.server.storage import snapshot_archive
@@ -125,6 +126,9 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
         if isinstance(state, Outcome):
             return failure_response(state)
         same_history = bool(meta.history_id) and meta.history_id == info.history_id
+        if not same_history and info.node.has_member_before(RECOVERY_SINCE):
+            # That member may be the leader, which wouldn't raise the indexes by itself.
+            min_index = max(min_index, restored_index(meta.index, info.wall_ns()))
         steps = restore_steps(state, saved_index=meta.index, min_index=min_index, same_history=same_history)
         outcome = await _propose_state(work, steps)
     except ArchiveError as error:
