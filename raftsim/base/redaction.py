@@ -21,11 +21,21 @@ _VALUE_END: Final = r"""(?=[\\"')\]}.:;]*+(?:[\s,&"]|$))"""
 _BARE_VALUE: Final = r"""(?:[^\s"\\]|\\++(?!"))+?(?=[)\]},;]{0,8}+(?:\s|\\*+"|$))"""
 _EMPTY: Final = r"""(?:''|[\]}]++)(?=\s|\\*+"|$)"""
 _CONSTANT: Final = r"(?:true|false|null|<nil>|/[\w./-]{1,300}\.[a-z]{2,4}|(?(password)(?!)|\d{1,6}))"
-# Go appends a cause to an error after a colon. A password can be any word, so only a familiar one starts its cause.
-_CAUSE: Final = r"""
-    (?i:eof|timeout|expired|invalid|missing|forbidden|unauthorized|unavailable|permission|context|open|no|not|failed)
-    (?=[:,.]?(?:\s|\\*+"|$))
-  | (?(password)(?!)|[A-Za-z][A-Za-z.]{0,20}+:?\ (?![\w.-]{1,60}=)\S)
+# Go appends a cause to an error after a colon. A secret can be any word, so only a familiar one starts a cause.
+_SHORT_CAUSES: Final = """
+    eof timeout expired invalid missing forbidden unauthorized unavailable permission context open no not failed
+"""
+# These only count if more words follow, and never after a password's label, where a dictionary word is more likely.
+_LONGER_CAUSES: Final = """
+    a access acl an authentication bad bytes can cannot certificate client cluster code connect connection could
+    couldn't deadline delete dial disk empty error etcdserver failure file get http i/o illegal int internal json key
+    leader leadership lease local log lookup malformed msgpack node only operation parse post put raft read remote
+    request rpc server service stat storage str the this timed tls token too transport unable unexpected unknown
+    unsupported vault waiting write
+"""
+_CAUSE: Final = rf"""
+    (?i:{"|".join(_SHORT_CAUSES.split())})(?=[:,.]?(?:\s|\\*+"|$))
+  | (?(password)(?!)|(?i:{"|".join(_LONGER_CAUSES.split())}):?\ (?![\w.-]{{1,60}}=)\S)
 """
 _NUMERIC_CAUSE: Final = r"x509:\ |[\d.]{7,15}:\d"
 _FORMS: Final = r"""

@@ -84,6 +84,12 @@ def test_no_output_has_the_secret(text: str, tmp_path: Path, capsys: pytest.Capt
         "failed to look up token: 403 Permission denied",
         "failed to create token: 10.0.0.1:8200 is sealed",
         "failed to renew token: EOF",
+        "failed to renew token: dial tcp 10.0.0.1:8200: connect: connection refused",
+        "failed to renew token: Error making API request.",
+        "failed to look up token: tls: bad certificate",
+        "failed to create token: etcdserver: request timed out",
+        "failed to create token: leadership lost while committing log",
+        "    def renew(token: str = '') -> None:",
         "failed to renew token: lease is not renewable",
         "failed to renew token: rpc error: ACL not found",
         'failed to read secret: Get "https://vault:8200/v1/auth/token": dial tcp: i/o timeout',
@@ -111,11 +117,18 @@ def test_details_of_an_error_are_kept(text: str) -> None:
         ("password: ", "ab12c"),
         ("token: ", "9081726354"),
         ("Root Token: ", "myroot"),
+        ("X-Vault-Token: ", "kQzRwXbTnLpsVdHe"),
+        ("secret: ", "s.opensesame"),
+        ("password: ", "connection"),
     ],
 )
 def test_word_or_number_after_a_label_is_replaced(label: str, secret: str) -> None:
-    for rest in ("", " user=root"):
+    for rest in ("", " user=root", " was rejected", " (from the environment)"):
         assert without_secrets(f"login with {label}{secret}{rest}") == f"login with {label}REDACTED{rest}"
+
+
+def test_secret_before_the_cause_of_an_error_is_replaced() -> None:
+    assert without_secrets("bad token: myroot: permission denied") == "bad token: REDACTED permission denied"
 
 
 def test_token_in_a_field_is_recognized_by_the_rest_of_its_line(
