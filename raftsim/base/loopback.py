@@ -19,14 +19,16 @@ def is_localhost(host: str) -> bool:
 
 
 def localhost_ports(addresses: str) -> set[int]:
-    """Return the ports on localhost in the value of a variable such as NOMAD_ADDR.
+    """Return the ports on localhost in the value of a variable such as NOMAD_ADDR."""
+    return {port for host, port in hosts_and_ports(addresses) if is_localhost(host)}
 
-    The value is a comma-separated list of URLs, whose schemes are optional. Invalid ones are ignored.
-    """
-    ports = set()
+
+def hosts_and_ports(addresses: str) -> set[tuple[str, int]]:
+    """Parse a comma-separated list of URLs, whose schemes are optional. Invalid ones are ignored."""
+    found = set()
     for address in map(str.strip, addresses.split(",")):
         with suppress(ValueError):
             url = urlsplit(address if "://" in address else f"//{address}")
-            if url.hostname and url.port and is_localhost(url.hostname):
-                ports.add(url.port)
-    return ports
+            if url.hostname:
+                found.add((url.hostname, url.port or (443 if url.scheme == "https" else 80)))
+    return found

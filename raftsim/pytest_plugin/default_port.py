@@ -1,28 +1,29 @@
-"""Keeps a test that uses `raftsim_cluster` away from a server on the default ports, which is probably the user's own.
+"""Keeps a test that uses `raftsim_cluster` away from the user's own servers, on the default ports or in the shell.
 
 A client without an address falls back on the HTTP port. Other processes are redirected through the address variable.
 That only happens if the port is in use, because python-nomad prefers the variable to its `host` argument. A client in
 this process may have been created earlier, so its connections to that port and the RPC port are ended and rejected.
+So are those to the address that the variable had in the shell.
 """
 
 import errno
-import gc
 import os
 import socket
 import sys
 from collections.abc import Collection
-from contextlib import suppress
-from functools import cache
-from typing import Any, Final
+from contextlib import ExitStack, suppress
+from typing import Final
 
 import pytest
 
-from raftsim.base.loopback import is_localhost, localhost_ports
+from raftsim.base.loopback import hosts_and_ports, is_localhost, localhost_ports
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.addresses import RPC_PORT
 from raftsim.products.facts import RAFTSIM, Product
 from raftsim.products.programs import adapter_of
 from raftsim.products.registry import PRODUCTS
+from raftsim.pytest_plugin import shell_variables
+from raftsim.pytest_plugin.blocked_servers import blocked
 
 _NOWHERE: Final = "http://127.0.0.1:1"  # for the fixtures that run before the cluster has an address
 _LISTEN_ADDRESSES: Final = ("127.0.0.1", "0.0.0.0", "::1", "::")  # On macOS, only the exact address conflicts.
@@ -30,15 +31,13 @@ _GUARD: Final[pytest.StashKey[DefaultPortGuard | None]] = pytest.StashKey()
 
 
 class DefaultPortGuard:
-    """Protects the server on `ports`, which are the default ports that are in use, until `close` is called."""
+    """Redirects clients away from `ports`, which are the default ports that are in use, until `close` is called."""
 
     def __init__(self, product: Product, ports: Collection[int]) -> None:
         self._variable = product.address_variable
         self._port = product.client_port
         self._original = os.environ.get(self._variable)
         self._ports = ports
-        _rejected_ports().update(ports)
-        _end_connections(ports)
         if self.is_exposed():
             os.environ[self._variable] = _NOWHERE
 
@@ -56,27 +55,45 @@ class DefaultPortGuard:
         )
 
     def close(self) -> None:
-        _rejected_ports().difference_update(self._ports)
         if self._original is None:
             os.environ.pop(self._variable, None)
         else:
             os.environ[self._variable] = self._original
 
 
-def guard_default_port(item: pytest.Item) -> DefaultPortGuard | None:
-    """Return the test's guard, or None if the ports are free. A new guard outlasts any later fixtures."""
+def guard_own_servers(item: pytest.Item) -> DefaultPortGuard | None:
+    """Block the user's own servers, and return the test's guard, or None if the default ports are free.
+
+    Both outlast any later fixtures.
+    """
     if _GUARD not in item.stash:
         product = _product(item.config.getoption("raftsim_on"))
         ports = [port for port in (product.client_port, RPC_PORT) if _is_in_use(port)]
+        cleanup = ExitStack()
+        item.addfinalizer(cleanup.close)
+        for port in ports:
+            _block(cleanup, [("127.0.0.1", port)], f"the server on port {port}")
+        for key in filter(None, (product.key, product.fork_of)):
+            variable = PRODUCTS[key].address_variable
+            if servers := _shell_servers(item.config, variable):
+                _block(cleanup, servers, f"the server in your shell's {variable}")
         guard = item.stash[_GUARD] = DefaultPortGuard(product, ports) if ports else None
-
-        def finish() -> None:
-            del item.stash[_GUARD]  # A plugin may run the test again.
-            if guard is not None:
-                guard.close()
-
-        item.addfinalizer(finish)
+        cleanup.callback(item.stash.__delitem__, _GUARD)  # A plugin may run the test again.
+        if guard is not None:
+            cleanup.callback(guard.close)
     return item.stash[_GUARD]
+
+
+def _block(cleanup: ExitStack, servers: Collection[tuple[str, int]], description: str) -> None:
+    advice = "Give the client raftsim_cluster.address or raftsim_cluster.rpc_address(name)"
+    message = f"a test that uses raftsim_cluster can't connect to {description}. {advice}"
+    cleanup.enter_context(blocked(servers, message))
+
+
+def _shell_servers(config: pytest.Config, variable: str) -> list[tuple[str, int]]:
+    """Return the servers in the shell's `variable`. A free port on localhost is left for the test to use."""
+    servers = hosts_and_ports(shell_variables.initial(config).get(variable, ""))
+    return [(host, port) for host, port in servers if not is_localhost(host) or _is_in_use(port)]
 
 
 def _product(on: str) -> Product:
@@ -98,36 +115,3 @@ def _is_in_use(port: int) -> bool:
             if error.errno == errno.EADDRINUSE:
                 return True
     return False
-
-
-def _end_connections(ports: Collection[int]) -> None:
-    """Make pooled clients reconnect. Their sockets stay open, because the clients still own them."""
-    for connection in gc.get_objects():
-        if issubclass(type(connection), socket.socket):  # `isinstance` would evaluate a lazy proxy.
-            with suppress(OSError):
-                if _local_port(connection.getpeername()) in ports:
-                    socket.socket.shutdown(connection, socket.SHUT_RDWR)  # An SSLSocket's own method would drop TLS.
-
-
-def _local_port(address: object) -> int | None:
-    match address:
-        case (str(host), int(port), *_) if is_localhost(host):
-            return port
-    return None
-
-
-@cache
-def _rejected_ports() -> set[int]:
-    """Return the ports on localhost that this process can't connect to."""
-    ports: set[int] = set()
-
-    def reject(event: str, arguments: tuple[Any, ...]) -> None:
-        if event == "socket.connect" and ports and (port := _local_port(arguments[1])) in ports:
-            raise ConnectionRefusedError(
-                errno.ECONNREFUSED,
-                f"a test that uses raftsim_cluster can't connect to the server on port {port}. "
-                "Give the client raftsim_cluster.address or raftsim_cluster.rpc_address(name)",
-            )
-
-    sys.addaudithook(reject)  # A hook can't be removed, so it's only added once it's needed.
-    return ports

@@ -17,7 +17,7 @@ from raftsim.products.facts import RAFTSIM
 from raftsim.products.programs import adapter_of, find_program
 from raftsim.products.registry import ADDRESS_VARIABLES, PRODUCTS
 from raftsim.pytest_plugin import shell_variables
-from raftsim.pytest_plugin.default_port import DefaultPortGuard, guard_default_port
+from raftsim.pytest_plugin.default_port import DefaultPortGuard, guard_own_servers
 from raftsim.pytest_plugin.redirect_notice import REDIRECT_NOTICE
 from raftsim.scenario.cluster_options import OPTIONS, head_of
 from raftsim.scenario.language.read_scenario import MACHINE_KEYS
@@ -38,7 +38,7 @@ def cluster_for_test(
     options = _marker_options(request.node.get_closest_marker("raftsim"), request.path.parent)
     in_process, reuse = (bool(options.pop(key, False)) for key in ("in_process", "reuse"))
     head, program = _cluster_settings(options, request.config.getoption("raftsim_on"), in_process=in_process)
-    guard = guard_default_port(request.node)
+    guard = guard_own_servers(request.node)
     cluster = pool.acquire(head, program, in_process=in_process, reuse=reuse)
     name = re.sub(r"\W+", "-", request.node.name).strip("-")[:80]
     _hide_other_cluster(request.node, cluster, cluster._local.plan.spec, guard)

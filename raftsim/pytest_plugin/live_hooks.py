@@ -37,11 +37,11 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_fixture_setup(request: pytest.FixtureRequest) -> None:
-    """Protect the default port from a test's first fixture on. Those of a wider scope also serve other tests."""
+    """Protect the user's servers from a test's first fixture on. Those of a wider scope also serve other tests."""
     if request.scope == "function" and "raftsim_cluster" in request.fixturenames:
-        from raftsim.pytest_plugin.default_port import guard_default_port  # noqa: PLC0415 - see __init__.py
+        from raftsim.pytest_plugin.default_port import guard_own_servers  # noqa: PLC0415 - see __init__.py
 
-        guard_default_port(request.node)
+        guard_own_servers(request.node)
 
 
 def pytest_runtest_call(item: pytest.Item) -> None:
@@ -106,9 +106,9 @@ def raftsim_cluster(
     `@pytest.mark.raftsim(nodes=5, raft_protocol=3)`. With `in_process=True`, the servers run inside the test process.
     With `reuse=True`, the test gets the previous test's cluster, repaired and with its data intact.
 
-    During the test, a NOMAD_ADDR from your shell is unset, along with settings such as NOMAD_TOKEN. If another
-    server is listening on the default port, NOMAD_ADDR is set to the fixture's leader instead. NO_PROXY is set so that
-    requests to the servers bypass any proxy configured in the environment.
+    During the test, a NOMAD_ADDR from your shell is unset, along with settings such as NOMAD_TOKEN, and connections to
+    that address are refused. If another server is listening on the default port, NOMAD_ADDR is set to the fixture's
+    leader instead. NO_PROXY is set so that requests to the servers bypass any proxy configured in the environment.
     """
     from raftsim.pytest_plugin.live_clusters import cluster_for_test  # noqa: PLC0415 - see __init__.py
 

@@ -34,5 +34,10 @@ def pytest_configure_node(node: Any) -> None:
 
 def inherited(config: pytest.Config) -> set[str]:
     """Return the names of the variables that still have the shell's value."""
-    unchanged = {name for name, value in _INITIAL.items() if os.environ.get(name) == value}
-    return unchanged.difference(getattr(config, "workerinput", {}).get(_SET_BY_PROJECT, ()))
+    return {name for name, value in initial(config).items() if os.environ.get(name) == value}
+
+
+def initial(config: pytest.Config) -> dict[str, str]:
+    """Return the variables that came from the shell, with the values that they had there."""
+    set_by_project = getattr(config, "workerinput", {}).get(_SET_BY_PROJECT, ())
+    return {name: value for name, value in _INITIAL.items() if name not in set_by_project}

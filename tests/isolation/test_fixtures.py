@@ -181,6 +181,87 @@ def test_live_fixture_ends_and_rejects_connections_to_the_default_rpc_port(pytes
     pytester.runpytest_subprocess("--disable-plugin-autoload", "-p", "raftsim.pytest_plugin").assert_outcomes(passed=1)
 
 
+WITH_EARLIER_CLIENTS = """
+import os, socket
+import nomad
+import pytest
+
+AT_IMPORT = nomad.Nomad()
+pytestmark = pytest.mark.raftsim(nodes=1, in_process=True, reuse=True)
+
+def assert_refused(client):
+    with pytest.raises(nomad.api.exceptions.BaseNomadException) as error:
+        client.status.leader.get_leader()
+    assert "NOMAD_ADDR" in str(error.value)
+
+@pytest.fixture
+def client():
+    client = nomad.Nomad()
+    assert_refused(client)
+    yield client
+    assert_refused(client)
+
+@pytest.fixture
+def redirected(monkeypatch):
+    monkeypatch.setenv("NOMAD_ADDR", "http://127.0.0.1:2")
+
+def test_fixture(client, raftsim_cluster):
+    assert_refused(client)
+    assert nomad.Nomad(address=raftsim_cluster.address).status.leader.get_leader()
+
+def test_module(redirected, raftsim_cluster):
+    assert_refused(AT_IMPORT)
+
+def test_without_cluster():
+    socket.create_connection(("127.0.0.1", int(os.environ["NOMAD_ADDR"].rpartition(":")[2]))).close()
+"""
+
+
+def test_live_fixture_keeps_earlier_clients_away_from_the_inherited_cluster(pytester, monkeypatch):
+    pytester.makeconftest(DEFAULT_PORT.format(port=0))
+    pytester.makepyfile(WITH_EARLIER_CLIENTS)
+    with Decoy() as decoy:
+        monkeypatch.setenv("NOMAD_ADDR", decoy.url)
+        result = pytester.runpytest_subprocess("--disable-plugin-autoload", "-p", "raftsim.pytest_plugin")
+    assert decoy.contacts == [f"{decoy.url} received b''"]  # Only the test without the fixture connects.
+    result.assert_outcomes(passed=3)
+
+
+BY_NAME = """
+import socket, sys
+import pytest
+from raftsim.base.loopback import hosts_and_ports
+from raftsim.pytest_plugin.blocked_servers import blocked
+
+def look_up(host, port):
+    # This is the audit event of a lookup, without the DNS query.
+    sys.audit("socket.getaddrinfo", host, port, 0, 0, 0)
+
+def test_name_is_refused_before_it_is_resolved():
+    with blocked(hosts_and_ports("https://nomad.invalid, other.invalid:4646"), "blocked"):
+        for host, port in (("nomad.invalid", 443), (b"Nomad.invalid.", "443"), ("other.invalid", 4646)):
+            with pytest.raises(ConnectionRefusedError, match="blocked"):
+                look_up(host, port)
+        look_up("nomad.invalid", 8200)
+        look_up("vault.invalid", 443)
+    look_up("nomad.invalid", 443)
+
+def test_open_connection_is_found_by_the_name_of_its_server():
+    with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as client:
+        with blocked([("localhost", server.getsockname()[1])], "blocked"):
+            with pytest.raises(OSError):
+                client.sendall(b"request")
+            with socket.socket() as other, pytest.raises(ConnectionRefusedError, match="blocked"):
+                other.connect(server.getsockname())
+        socket.create_connection(server.getsockname()).close()
+"""
+
+
+def test_blocked_server_is_recognized_by_its_name(pytester):
+    pytester.makepyfile(BY_NAME)  # An audit hook can't be removed, so it's kept out of this process.
+    pytester.runpytest_subprocess("--disable-plugin-autoload").assert_outcomes(passed=2)
+
+
 ON_NOMAD = """
 import os
 import pytest
