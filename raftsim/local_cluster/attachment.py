@@ -20,7 +20,7 @@ class Attachment:
     def __init__(self, cluster: LocalCluster, ui_url: str) -> None:
         self.cluster = cluster
         self.ui_url = ui_url
-        self._read_only_url = ui_url.partition("#")[0]
+        self._read_only_url = "" if cluster.plan.spec.acl else ui_url.partition("#")[0]  # ACLs require the token.
         self._stored_plan = cluster.plan
         self._secret = self._read_secret()
 

@@ -1,4 +1,4 @@
-"""Removal of secrets from the recorded events of a cluster with ACLs, so that the web UI can show them without a token.
+"""Removal of secrets from the recorded events of a cluster with ACLs, so that they never reach the web UI.
 
 The secrets are variable values, lock IDs, token secrets, and everything that a custom state machine stores. Namespaces,
 paths, and item names are preserved.

@@ -1,7 +1,7 @@
 """Serve the web UI on 127.0.0.1, either for a trace or for a running cluster that the UI can control.
 
-Actions require a token. The token is passed in the URL fragment, which browsers never send to a server. A cookie
-wouldn't be safe, because other sites could make the browser send it.
+Actions require a token, and so do the events of a cluster with ACLs. The token is passed in the URL fragment, which
+browsers never send to a server. A cookie wouldn't be safe, because other sites could make the browser send it.
 """
 
 import asyncio
@@ -65,7 +65,7 @@ class PageServer:
     with changes or searches across many runs, which can be slow. `document` is an HTML page, such as a report, to serve
     instead of the UI. It must set its own Content Security Policy. `verdict` says how the followed cluster is doing,
     and `repairs` runs the repairs that only live servers have. `public` hides what a viewer without the token
-    must not see in a verdict.
+    must not see in a verdict. With `private_events`, such a viewer can't see the cluster's events at all.
     """
 
     def __init__(
@@ -83,6 +83,8 @@ class PageServer:
         verdict: LatestVerdict = lambda: None,
         repairs: LocalRepairs | None = None,
         public: Callable[[Mapping[str, Any]], Mapping[str, Any]] = dict,
+        *,
+        private_events: bool = False,
     ) -> None:
         self._socket = socket.create_server(("127.0.0.1", port))
         self._port = self._socket.getsockname()[1]
@@ -100,14 +102,15 @@ class PageServer:
         self._document = document
         self._verdict = verdict
         self._public = public
+        self._private_events = private_events
         background_search = partial(in_thread, search) if search else None
         self._actions = page_actions(runner, clock, past, background_search, verdict, repairs)
 
     @property
     def url(self) -> str:
-        """The web UI's URL, including a query that selects what to show and the token for actions."""
+        """The web UI's URL, including a query that selects what to show, and the token if anything requires it."""
         content = "&".join(self._traces) or ("live" if self._feed else "")
-        token = f"#token={self._token}" if self._actions and not self._document else ""
+        token = f"#token={self._token}" if (self._actions or self._private_events) and not self._document else ""
         query = f"?{content}" if content else ""
         return f"http://127.0.0.1:{self._port}{PAGE}{query}{token}"
 
@@ -167,6 +170,7 @@ class PageServer:
 
     async def _follow(self, feed: Feed, request: web.Request) -> web.StreamResponse:
         """Stream trace lines as server-sent events until the browser disconnects."""
+        self._check_viewer(request)
         if self._viewers.locked():
             raise web.HTTPServiceUnavailable(text="too many viewers; close a tab and try again\n")
         response = web.StreamResponse(headers={"Content-Type": "text/event-stream"})
@@ -195,10 +199,11 @@ class PageServer:
             if self._stopped.done():
                 return
 
-    async def _describe_cluster(self, _: web.Request) -> web.Response:
-        return _json_response(200, simulated=self._is_simulated)
+    async def _describe_cluster(self, request: web.Request) -> web.Response:
+        return _json_response(200, simulated=self._is_simulated, denied=self._viewing_error(request) is not None)
 
-    async def _send_recorded(self, past: TimeTravel, _: web.Request) -> web.Response:
+    async def _send_recorded(self, past: TimeTravel, request: web.Request) -> web.Response:
+        self._check_viewer(request)
         lines = await self._calls.result(in_thread, _join_lines, past.recorded())
         return web.Response(body=lines.encode(errors="backslashreplace"), content_type="application/x-ndjson")
 
@@ -227,7 +232,7 @@ class PageServer:
         return web.Response(body=trace, content_type=TRACE_TYPE)
 
     async def _send_verdict(self, request: web.Request) -> web.Response:
-        """Like the live trace, which also shows the servers and their faults, this doesn't require the token."""
+        """Like a server's status page, which also shows the verdict, this doesn't require the token."""
         verdict = self._verdict()
         return _json_response(
             200, verdict=self._public(verdict) if verdict and self._access_error(request) else verdict
@@ -260,6 +265,13 @@ class PageServer:
             return _json_response(200, error=str(error))  # browsers log any other status as an error
         return _json_response(200, **result) if isinstance(result, dict) else _stream(result)
 
+    def _check_viewer(self, request: web.Request) -> None:
+        if reason := self._viewing_error(request):
+            raise web.HTTPForbidden(text=f"{reason}\n")
+
+    def _viewing_error(self, request: web.Request) -> str | None:
+        return self._access_error(request) if self._private_events else None
+
     def _access_error(self, request: web.Request) -> str | None:
         """Return an error message if the request didn't come from the web UI or lacks the token, otherwise None."""
         headers = request.headers
@@ -268,7 +280,8 @@ class PageServer:
             or headers.get("Sec-Fetch-Site", "same-origin") != "same-origin"
         ):
             return "cross-origin requests aren't allowed"
-        token = request.headers.get("Authorization", "").removeprefix("Bearer ")
+        # An EventSource can't set headers.
+        token = headers.get("Authorization", "").removeprefix("Bearer ") or request.query.get("token", "")
         if not hmac.compare_digest(token.encode(errors="replace"), self._token.encode()):
             return "invalid token; open the full URL that raftsim printed"
         return None

@@ -66,7 +66,8 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None, sign
             ) as history,
             serve_simulated_page(history, ports) as ui_url,
         ):
-            ports.link_live_view(ui_url.partition("#")[0])  # without the token
+            if not history.has_acls:  # With ACLs, there's no view without the token.
+                ports.link_live_view(ui_url.partition("#")[0])
             _show_banner(history.present.target, ports, scenario, seed, ui_url)
             while True:
                 ports.serve(signals.during(history.turn))

@@ -38,6 +38,7 @@ def serve_live_page(
         verdict=lambda: verdict.plain() if (verdict := monitor.latest()) else None,
         repairs=runner and _LocalRepairs(cluster, runner),
         public=partial(without_local_paths, directory=cluster.directory),
+        private_events=cluster.plan.spec.acl,
     )
 
 
@@ -71,6 +72,7 @@ def serve_simulated_page(cluster: RewindableCluster, ports: HttpPorts | None = N
         past=cluster,
         search=BackgroundCommands(),
         verdict=verdict,
+        private_events=cluster.has_acls,
     )
 
 

@@ -41,6 +41,7 @@ class RewindableCluster:
         ended: Callable[[Report], None] = lambda _: None,
     ) -> None:
         self.pace = Pace(time.monotonic)
+        self.has_acls = scenario.cluster.acl
         self._make = partial(VirtualCluster, scenario, seed, ports, on_output, ended, self.pace, self._handle_requests)
         self._on_output = on_output
         self._requests: deque[GoBackRequest] = deque()

@@ -123,6 +123,22 @@ async def test_read_only_view_explains_how_to_get_control(visit: Visit, address:
     await expect(notice).to_be_hidden()
 
 
+@pytest.fixture
+def address_with_acls() -> Iterator[str]:
+    scenario = scenario_from_head({"name": "acl", "cluster": {"nodes": 3, "acl": True}}, "")
+    with remembered(scenario) as (history, _), serve_simulated_page(history) as url:
+        yield url
+
+
+async def test_cluster_with_acls_asks_for_the_full_link(visit: Visit, address_with_acls: str) -> None:
+    page = await visit(address_with_acls.partition("#")[0])
+    await expect(page.get_by_role("heading", name="This cluster has ACLs")).to_be_visible()
+    await page.evaluate("url => { location.href = url }", address_with_acls)
+    await expect(page.get_by_role("button", name="Kill the leader")).to_be_visible()
+    await visit.leave()
+    visit.complaints[:] = [complaint for complaint in visit.complaints if "403" not in complaint]
+
+
 async def test_default_key_is_not_used_by_the_manual(visit: Visit, address: str) -> None:
     key = await (await visit(address)).locator("#variable").input_value()
     for page in (DOCS / "tutorial.md", DOCS.parent / "README.md"):
