@@ -117,7 +117,10 @@ class Config:
 
     def address(self, id: str) -> str | None:
         """Return the address of member `id`, or None if there's no such member."""
-        return next((server.address for server in self.servers if server.id == id), None)
+        for server in self.servers:
+            if server.id == id:
+                return server.address
+        return None
 
 
 def of(*ids: str) -> Config:
@@ -138,7 +141,7 @@ def simple(config: Config, changes: Iterable[Change]) -> Config:
     """
     if check(config).joint:
         raise ConfigError("can't apply a simple change to a joint configuration")
-    new_config = _apply(config, changes)
+    new_config = _apply(config, changes, outgoing=(), auto_leave=False)
     if len(set(config.voters) ^ set(new_config.voters)) > 1:
         raise ConfigError("changing more than one voter requires joint consensus")
     return check(new_config)
@@ -153,8 +156,7 @@ def enter_joint(config: Config, changes: Iterable[Change], *, auto_leave: bool =
         raise ConfigError("the configuration is already joint")
     if not config.voters:
         raise ConfigError("can't enter joint consensus from a configuration with no voters")
-    joint = replace(config, outgoing=config.voters, auto_leave=auto_leave)
-    return check(_apply(joint, changes))
+    return check(_apply(config, changes, outgoing=config.voters, auto_leave=auto_leave))
 
 
 def leave_joint(config: Config) -> Config:
@@ -209,13 +211,14 @@ def check(config: Config) -> Config:
         raise ConfigError("only learners can be marked as returning")
     if len(set(ids)) != len(ids) or set(ids) != voters | outgoing | learners:
         raise ConfigError("the server list doesn't match the voters and learners")
-    groups = (config.voters, config.outgoing, config.learners, config.learners_next, config.returning)
-    if any(list(group) != sorted(set(group)) for group in groups):
-        raise ConfigError("IDs must be sorted and unique")
+    for group in (config.voters, config.outgoing, config.learners, config.learners_next, config.returning):
+        if len(group) > 1 and list(group) != sorted(set(group)):
+            raise ConfigError("IDs must be sorted and unique")
     return config
 
 
-def _apply(config: Config, changes: Iterable[Change]) -> Config:
+def _apply(config: Config, changes: Iterable[Change], *, outgoing: tuple[str, ...], auto_leave: bool) -> Config:
+    """Apply `changes` to a configuration that isn't joint. The result has the given `outgoing` and `auto_leave`."""
     voters = set(config.voters)
     learners = set(config.learners)
     learners_next = set(config.learners_next)
@@ -236,7 +239,7 @@ def _apply(config: Config, changes: Iterable[Change]) -> Config:
         elif change.op == LEARNER:
             voters.discard(change.id)
             # An outgoing voter keeps its vote in the old half until the joint configuration ends.
-            if change.id in config.outgoing:
+            if change.id in outgoing:
                 learners_next.add(change.id)
             else:
                 learners.add(change.id)
@@ -257,13 +260,13 @@ def _apply(config: Config, changes: Iterable[Change]) -> Config:
                 servers[change.id] = Server(server.id, server.address, change.incarnation)
     if not voters:
         raise ConfigError("no voters would remain")
-    remaining = voters | learners | set(config.outgoing)
+    remaining = voters | learners | set(outgoing)
     return Config(
         voters=tuple(sorted(voters)),
-        outgoing=config.outgoing,
+        outgoing=outgoing,
         learners=tuple(sorted(learners)),
         learners_next=tuple(sorted(learners_next)),
-        auto_leave=config.auto_leave,
+        auto_leave=auto_leave,
         servers=tuple([server for server in servers.values() if server.id in remaining]),
         returning=tuple(sorted(returning)),
         removed=config.removed,

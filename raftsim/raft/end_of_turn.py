@@ -21,16 +21,16 @@ def drain(raft: RaftState, now: float) -> Output | None:
     if not (needs_write or _has_other_output(raft)):
         return None
     apply = (raft.applying, raft.commit) if raft.commit > raft.applying else None
-    output = Output(
-        write=_write(raft, now) if needs_write else None,
-        send=raft.outbox,
-        send_after_sync=raft.messages_after_sync,
-        sync_seq=raft.durable.last_seq,  # must be read after `_write`, which advances it
-        restore=raft.restore,
-        apply=apply,
-        chunks=raft.chunks,
-        reads=raft.ready_reads,
-        events=raft.events,
+    output = Output(  # Keywords would make this call three times as slow.
+        _write(raft, now) if needs_write else None,
+        raft.outbox,
+        raft.messages_after_sync,
+        raft.durable.last_seq,  # must be read after `_write`, which advances it
+        raft.restore,
+        apply,
+        raft.chunks,
+        raft.ready_reads,
+        raft.events,
     )
     raft.outbox = []
     raft.messages_after_sync = []

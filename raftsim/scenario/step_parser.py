@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any, Final
 
@@ -34,11 +35,12 @@ class StepParser:
     def step(self, document: dict[str, Any]) -> tuple[Step, Field]:
         """Return a step and its source. Raises BadScenario, or TargetError if the cluster doesn't support the step."""
         self._names.add_servers(self._target.names)
-        with self._names.including(self.other_hosts if document.keys() & _LINK_VERBS else ()):
+        names_other_hosts = self.other_hosts and document.keys() & _LINK_VERBS
+        with self._names.including(self.other_hosts) if names_other_hosts else nullcontext():
             step, field = self.parse(lambda field, names: (read_step(field, names), field), document)
         if self._is_live:
             require_live_support(replace(self._scenario, steps=(step,)))
-        elif problem := tier_problem(replace(self._scenario, steps=(step,))):
+        elif problem := tier_problem(self._scenario, (step,)):
             raise TargetError(problem)
         return step, field
 

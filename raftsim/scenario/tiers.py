@@ -1,7 +1,7 @@
 """Create the target for a scenario's tier of simulation."""
 
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from raftsim.base.tiers import AGENT
@@ -40,13 +40,14 @@ def initial_ids(scenario: Scenario, seed: int) -> dict[str, str]:
     return {name: members.add(name).id for name in scenario.cluster.names}
 
 
-def tier_problem(scenario: Scenario) -> str:
-    """Return why the scenario can't run in its tier, or "" if it can."""
-    if problem := protocol_problem(scenario):
+def tier_problem(scenario: Scenario, steps: Sequence[Step] | None = None) -> str:
+    """Return why the scenario can't run in its tier, or "" if it can. `steps` replaces its own."""
+    steps = scenario.steps if steps is None else steps
+    if problem := protocol_problem(scenario, steps):
         return problem
     if scenario.tier == AGENT and sys.platform == "emscripten":
         return "agents can't run in a browser. Remove 'tier: agent'"
-    for step in all_steps(scenario.steps):
+    for step in all_steps(steps):
         if isinstance(step.action, Exec):
             return f"{_located(step, scenario)} {NEEDS_LIVE}"
         if isinstance(step.action, Hold | InterceptStep) and scenario.tier == AGENT:

@@ -37,7 +37,7 @@ class Notes(list[Problem]):
     within_s: float = DEFAULT_WITHIN_S  # the timeout for a step that doesn't set `within`
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)  # A step needs a dozen of these, and a frozen one takes three times as long to create.
 class Field:
     """A YAML node, paired with the list that collects its problems."""
 

@@ -256,7 +256,7 @@ class Converged:
     def holds(self, view: ObservedState) -> bool:
         leaders = view.leaders()
         members = [view.statuses[name] for name in view.members(leaders[0])] if len(leaders) == 1 else []
-        return bool(members) and len({_progress(status) for status in members}) == 1 and _settled(members[0])
+        return bool(members) and _settled(members[0]) and len({_progress(status) for status in members}) == 1
 
     def mismatch(self, view: ObservedState) -> str:
         leaders = view.leaders()

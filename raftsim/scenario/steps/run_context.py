@@ -220,7 +220,8 @@ class RunContext:
         """
 
         def predicate() -> bool:
-            self.check_commands()
+            if self.commands:
+                self.check_commands()
             return holds(self.pump())
 
         deadline = self.target.now() + limit_s

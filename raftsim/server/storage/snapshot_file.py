@@ -116,6 +116,7 @@ class Reader:
             self._size = self._file.size()
             self._check_prefix()
             self._blocks_start, self.meta, self._block_bytes = self._header(term, index)
+            self._frame_bytes = frames.frame_size(self._block_bytes)
             self.length, self._crc = self._trailer(index)
         except BaseException:
             self._file.close()
@@ -174,18 +175,18 @@ class Reader:
         if len(payload) == _TRAILER.size:
             length, crc = _TRAILER.unpack(payload)
             full_blocks, remainder = divmod(length, self._block_bytes)
-            blocks_size = full_blocks * frames.frame_size(self._block_bytes) + (
-                frames.frame_size(remainder) if remainder else 0
-            )
+            blocks_size = full_blocks * self._frame_bytes + (frames.frame_size(remainder) if remainder else 0)
             if self._blocks_start + blocks_size == offset:
                 return length, crc
         raise CorruptSnapshot(self.path, offset, "the trailer doesn't match the file size")
 
     def _block(self, number: int) -> tuple[bytes, bytes]:
         """Return a block's frame and its payload."""
-        offset = self._blocks_start + number * frames.frame_size(self._block_bytes)
-        length = min(self._block_bytes, self.length - number * self._block_bytes)
-        frame = self._file.pread(frames.frame_size(length), offset)
+        offset = self._blocks_start + number * self._frame_bytes
+        length, frame_bytes = self._block_bytes, self._frame_bytes
+        if (remaining := self.length - number * length) < length:
+            length, frame_bytes = remaining, frames.frame_size(remaining)
+        frame = self._file.pread(frame_bytes, offset)
         payload = frames.payload_of(frame, length, self.meta.index, offset)
         if payload is None:
             self._frame(offset, self.meta.index, "invalid data block")  # raises unless only the length is wrong
