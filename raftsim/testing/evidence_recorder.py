@@ -6,7 +6,6 @@ from contextlib import contextmanager
 
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.model.effect_monitor import Watch
-from raftsim.scenario.model.explicit_outcome import TRUTH_VALUE_NOTES
 from raftsim.scenario.model.scenario_model import Step
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.steps.attempts import result_and_reason
@@ -70,13 +69,6 @@ class EvidenceRecorder:
             yield
         finally:
             self._is_generated = outer
-
-    def note_truth_values(self) -> None:
-        """Put the failed outcomes that the test uses as booleans in the evidence, until `warn_about_truth_values`."""
-        TRUTH_VALUE_NOTES.set(self.evidence.notes)
-
-    def warn_about_truth_values(self) -> None:
-        TRUTH_VALUE_NOTES.set(None)
 
     def _add_request(self, name: str, result: str, reason: str) -> None:
         self.evidence.actions[self._named(REQUEST, name)].add(result, reason)

@@ -99,9 +99,7 @@ def start_example(
     cluster._recorder.evidence.events = events.counts
     cluster._recorder.evidence.tiers.add(keys.get("tier", PROTOCOL))
     if in_example():
-        if after_example(partial(_end_example, cluster, test_name, sys.exception())):
-            cluster._recorder.note_truth_values()
-        else:
+        if not after_example(partial(_end_example, cluster, test_name, sys.exception())):
             evidence_totals.add_example(test_name, Evidence(notes={"end": lost_feature("nothing is counted")}))
     elif totals := evidence_totals.current():
         totals.cleanup.callback(cluster._end_program)
@@ -140,7 +138,6 @@ def _end_example(cluster: TestedCluster, test_name: str, outer_error: BaseExcept
             evidence_totals.add_example(test_name, cluster._recorder.total())
         elif is_failure(error):
             evidence_totals.add_failure(test_name)
-        cluster._recorder.warn_about_truth_values()
         cluster.close()
 
 

@@ -3,7 +3,6 @@
 import pytest
 
 from raftsim.scenario import Cluster, Outcome, RequestFailed
-from raftsim.testing import VacuousTestWarning
 
 
 @pytest.fixture
@@ -49,15 +48,12 @@ def test_failed_request_does_not_pass_silently(cluster, fault, kind):
         with pytest.raises(RequestFailed, match=f"^{kind}: ") as raised:
             outcome.unwrap()
         assert raised.value.kind == kind
-        with pytest.warns(VacuousTestWarning, match=r"Use \.ok") as caught:
-            assert outcome
-        assert caught[0].filename == __file__
+        assert not outcome
 
 
-@pytest.mark.filterwarnings("error")
-def test_optional_outcome_may_be_a_condition(cluster):
-    for last in (cluster.write("a", "b"), cluster.add_peer()):
-        assert (last.kind if last else None) == "ok"
+def test_successful_outcome_is_true(cluster):
+    assert cluster.write("a", "b")
+    assert cluster.add_peer()
 
 
 def test_outcome_compares_and_prints_as_its_public_class(cluster):
@@ -72,6 +68,7 @@ def test_conflict_is_not_ok(cluster):
     index = cluster.write("a", "first", cas=0).unwrap()["index"]
     outcome = cluster.write("a", "second", cas=0)
     assert (outcome.kind, outcome.ok, outcome.conflict, outcome.value["index"]) == ("ok", False, True, index)
+    assert not outcome
     with pytest.raises(RequestFailed, match="conflict"):
         outcome.unwrap()
     assert cluster.write("a", "third", cas=index).ok

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, invariant, precondition, rule
 
 from raftsim.replicated import command
-from raftsim.scenario import Cluster, Ended, InvariantBroken, RequestFailed
+from raftsim.scenario import Ended, InvariantBroken, RequestFailed
 from raftsim.testing import (
     ClusterSettings,
     ClusterStateMachine,
@@ -124,15 +124,12 @@ def test_filter_for_all_warnings_fails_a_skipped_check(attributes):
 
 
 @pytest.mark.parametrize("mutant", ["", "half-is-enough"])
-def test_failed_outcome_as_a_boolean_is_a_note(mutant):
+def test_failed_outcome_is_false(mutant):
     def action(cluster):
         assert cluster.write("a", "b")
-        assert refused_write(cluster)
+        assert not refused_write(cluster)
 
-    [note] = run(with_rule(action, mutant=mutant))[2:]
-    assert re.match(rf"note: test_evidence.py:{action.__code__.co_firstlineno + 2}: .*is refused", note)
-    with Cluster.simulated() as cluster, pytest.warns(VacuousTestWarning):
-        assert refused_write(cluster)
+    assert not run(with_rule(action, mutant=mutant))[2:]
 
 
 @pytest.mark.parametrize("tier", ["protocol", "agent"])

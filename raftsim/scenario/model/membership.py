@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from typing import Literal, Self
 
 from raftsim.base.errors import RequestFailed
-from raftsim.scenario.model.explicit_outcome import warn_about_truth_value
 from raftsim.server.status_types import ConfigurationStatus
 
 
@@ -59,5 +58,4 @@ class PeerChange:
         return self.server
 
     def __bool__(self) -> bool:
-        warn_about_truth_value(self.kind)
-        return True
+        return self.ok
