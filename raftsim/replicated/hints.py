@@ -13,6 +13,7 @@ from typing import (
     Final,
     ForwardRef,
     Literal,
+    Never,
     NewType,
     NoDefault,
     TypeVar,
@@ -185,6 +186,17 @@ def _defines(cls: type, method: Callable[..., Any]) -> bool:
 
 def _is_typed_dict(cls: type) -> bool:
     return issubclass(cls, dict) and hasattr(cls, "__total__")
+
+
+def has_extra_items(hint: Any) -> bool:
+    """Return whether a TypedDict or one of its bases gives a type to the keys that it doesn't list."""
+    cls = get_origin(hint) or hint
+    if getattr(cls, "__closed__", False):
+        return False
+    extra_items = getattr(cls, "__extra_items__", Never)
+    if repr(extra_items).endswith("NoExtraItems"):  # Pyodide's Python only has this name in typing_extensions.
+        return any(map(has_extra_items, getattr(cls, "__orig_bases__", ())))
+    return extra_items is not Never
 
 
 def field_names(hint: Any) -> tuple[str, ...] | None:

@@ -13,7 +13,7 @@ from typing import Annotated, Any, Final, get_args, get_origin
 from msgspec import inspect as types
 
 from raftsim.replicated.bounds import Between
-from raftsim.replicated.hints import Recursion, builtin_equivalent, field_hints_of, is_union, unaliased
+from raftsim.replicated.hints import Recursion, builtin_equivalent, field_hints_of, has_extra_items, is_union, unaliased
 from raftsim.replicated.scalars import SCALAR_TYPES, check_decimal, check_range
 from raftsim.replicated.twins import decoded_as, for_msgspec
 
@@ -54,6 +54,9 @@ class Shape:
         self.between: Between | None = None
         self.msgspec_hint = for_msgspec(hint)
         self.info = _info(self.msgspec_hint, self.bare_hint)
+        if isinstance(self.info, types.TypedDictType) and has_extra_items(self.bare_hint):  # msgspec would drop them.
+            name = (get_origin(self.bare_hint) or self.bare_hint).__name__
+            raise TypeError(f"the extra_items of {name} can't be stored. Give it a key that holds a dict instead")
         self.cls = _class_of(self.bare_hint, self.info)
         self.names: tuple[str, ...] = tuple(field.name for field in getattr(self.info, "fields", ()))
         if self.names or isinstance(hint, Recursion):

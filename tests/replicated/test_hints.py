@@ -236,6 +236,47 @@ def test_a_hint_that_cannot_be_resolved_is_refused_by_name(definitions, hint, me
         load(definitions + dedent(source).format(**hints), future).State().__machine__()
 
 
+def returning_row(definitions, future):
+    source = """
+        @dataclass
+        class State(Replicated):
+            @command
+            def rows(self) -> list[Row | None]:
+                return [{"a": 1}]
+        """
+    return load(f"{definitions}\n{dedent(source)}", future).State
+
+
+@both_ways
+@pytest.mark.parametrize(
+    "definitions",
+    [
+        "class Row(TypedDict, extra_items=int):\n a: int",
+        "class Row(TypedDict, extra_items=None): pass",
+        "class Base[T](TypedDict, extra_items=T):\n a: T\nclass Row(Base[int]): pass",
+        "type J = int | list[J]\nclass Row(TypedDict, extra_items=int):\n a: J",
+    ],
+)
+def test_extra_items_are_refused_instead_of_dropped(definitions, future):
+    with pytest.raises(TypeError, match=r"State\.rows at .*: the result: the extra_items of Row can't be stored"):
+        returning_row(definitions, future)().__machine__()
+
+
+@pytest.mark.parametrize(
+    "definitions",
+    [
+        "class Row(TypedDict):\n a: int",
+        "class Base[T](TypedDict):\n a: T\nclass Row(Base[int]): pass",
+        "class Row(TypedDict, closed=True):\n a: int",
+        "class Row(TypedDict, extra_items=Never):\n a: int",
+        "class Base(TypedDict, extra_items=ReadOnly[int]):\n a: int\nclass Row(Base, closed=True): pass",
+    ],
+)
+def test_a_typed_dict_without_extra_items_is_accepted(definitions):
+    state = returning_row(definitions, future=False)
+    assert send(state().__machine__(), state.rows) == [{"a": 1}]
+
+
 @both_ways
 def test_a_constant_and_self_may_have_hints_that_only_type_checkers_see(future):
     source = """
