@@ -4,6 +4,11 @@ from pathlib import Path
 
 FULL_RAFT = Path(__file__).with_name("full_raft.py")
 
+
+def _ignoring(action: str) -> str:
+    return f"if {action!r} in dict(changes) or not self.accepts_entries() or is"
+
+
 # name -> (invariant, text, replacement)
 BUGS = {
     "a quorum is counted in the old configuration": (
@@ -26,6 +31,17 @@ BUGS = {
     ),
     "several voters change without joint consensus": ("configuration safety", "len(changes) > 1 or ", ""),
     "a joint configuration never ends": ("changes complete", "                self.finish_change()\n", ""),
+    "a removal is ignored": ("changes complete", "if not self.accepts_entries() or is", _ignoring("remove")),
+    "a demotion is ignored": ("changes complete", "if not self.accepts_entries() or is", _ignoring("demote")),
+    "a promotion is ignored": ("changes complete", "if not self.accepts_entries() or is", _ignoring("promote")),
+    "a removal only demotes": ("changes complete", 'if action != "remove":', "if True:"),
+    "a change of several voters returns to the old ones": (
+        "changes complete",
+        '{"voters": self.config["voters"], "nonvoters": self.config["nonvoters"]}',
+        """{"voters": self.config["outgoing"]}
+                if len({*self.config["voters"]} ^ {*self.config["outgoing"]}) > 1
+                else {"voters": self.config["voters"], "nonvoters": self.config["nonvoters"]}""",
+    ),
     "a non-voter campaigns": (
         "voters only",
         "not in voters_of(self.config) + ",

@@ -85,8 +85,6 @@ def _untested_features(subject: UserRaft) -> list[str]:
     for kind, descriptions in (("checks", _OPT_IN_CHECKS), ("faults", _OPT_IN_FAULTS)):
         if missing := [text for feature, text in descriptions.items() if feature not in declared]:
             omissions.append(f"these opt-in {kind}: {', '.join(missing)}")
-    if MEMBERSHIP in declared - skipped:
-        omissions.append("whether requests to remove or demote a server take effect")
     if CONNECTIONS in declared:
         omissions.append("duplicated messages, and reordering within a connection")
     return omissions

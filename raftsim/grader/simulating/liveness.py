@@ -123,6 +123,9 @@ class Recovery:
         """Check that an operator's requests complete, if there are any. Return the invariants that this exercised."""
         return frozenset()
 
+    def check_removals(self) -> None:
+        """Check that servers can be removed, if the membership can change."""
+
     def _members(self) -> list[UserHost]:
         """Return the servers that have to catch up."""
         return [host for name, host in self._world.hosts.items() if name not in self._minority]

@@ -291,6 +291,7 @@ class Run:
             check_idle_leader(self.world, recovery)
             self._final_checks |= {rules.STABLE_LEADERSHIP}
         self._check_without(self.plan.late_minority, recovery, lambda: _write_and_read(recovery))
+        recovery.check_removals()  # This comes last, because a smaller cluster may have no minority to kill.
 
     def _check_without(self, minority_seed: int, recovery: Recovery, check: Callable[[], None]) -> None:
         """Kill a minority and run a liveness check, unless the seed is 0 or the cluster needs all of its servers."""

@@ -77,8 +77,19 @@ def test_every_bug_applies_to_the_sample() -> None:
     assert all(modified_source(bug) for bug in BUGS)
 
 
-@pytest.mark.parametrize("bug", ["a failed transfer blocks commands forever", "a transfer does nothing"])
-def test_transfer_bug_is_found_without_faults(bug) -> None:
+@pytest.mark.parametrize(
+    "bug",
+    [
+        "a failed transfer blocks commands forever",
+        "a transfer does nothing",
+        "a removal is ignored",
+        "a demotion is ignored",
+        "a promotion is ignored",
+        "a removal only demotes",
+        "a change of several voters returns to the old ones",
+    ],
+)
+def test_bug_is_found_without_faults(bug) -> None:
     module: dict = {}
     exec(modified_source(bug), module)
     violation = Run(implementation(module["Raft"]), 0, Options(3), Plan(())).simulate().violation

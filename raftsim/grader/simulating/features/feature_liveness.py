@@ -11,10 +11,19 @@ from raftsim.check.expected_state import ExpectedState
 from raftsim.grader.invariants.feature_invariants import configurations_from
 from raftsim.grader.invariants.rules import CHANGES_COMPLETE, TRANSFERS_COMPLETE
 from raftsim.grader.loading.client_commands import PROBE_WRITE
-from raftsim.grader.loading.feature_declaration import MEMBERSHIP, ON_APPLY, PERMANENT_REMOVAL, READS, TRANSFER
+from raftsim.grader.loading.feature_declaration import (
+    JOINT,
+    MEMBERSHIP,
+    NONVOTERS,
+    ON_APPLY,
+    PERMANENT_REMOVAL,
+    READS,
+    TRANSFER,
+)
 from raftsim.grader.simulating.cluster import UserCluster
 from raftsim.grader.simulating.features.configurations import (
     ADD_VOTER,
+    DEMOTE,
     PROMOTE,
     REMOVE,
     Change,
@@ -31,6 +40,12 @@ from raftsim.trace import events
 
 FINAL_TRANSFERS: Final = 3  # enough to make one server the leader twice
 FAULT_TOLERANT_SIZE: Final = 3  # the fewest voters that keep their quorum when one is stopped
+_GOALS: Final = {ADD_VOTER: "has {} as a voter", DEMOTE: "has {} as a non-voter", REMOVE: "no longer has {}"}
+
+
+def _is_in_effect(action: str, config: Config, name: str) -> bool:
+    state = ADD_VOTER if name in config.voters else DEMOTE if is_nonvoter(config, name) else REMOVE
+    return state == action
 
 
 class FeatureRecovery(Recovery):
@@ -60,6 +75,19 @@ class FeatureRecovery(Recovery):
             self._pass_leadership_around()
             checked.add(TRANSFERS_COMPLETE)
         return frozenset(checked)
+
+    def check_removals(self) -> None:
+        """Remove a follower, or two at once with joint consensus. With non-voters, first demote and promote them."""
+        if MEMBERSHIP not in self._features:
+            return
+        self._joining = ""
+        self.restart_minority()
+        self._finish_pending_changes()
+        leader = current_leader(self._world)
+        voters = sorted(self._committed().voters, key=lambda name: self._world.hosts[name] is leader)
+        if followers := voters[:-1][: 2 if JOINT in self._features else 1]:
+            for action in (DEMOTE, ADD_VOTER, REMOVE) if NONVOTERS in self._features else (REMOVE,):
+                self._complete(action, followers)
 
     def kill_minority(self, names: Sequence[str]) -> None:
         super().kill_minority(names)
@@ -126,22 +154,25 @@ class FeatureRecovery(Recovery):
         """Make one more server a voter. If they all are, remove one."""
         eligible = eligible_servers(self._cluster, self._committed())
         outsiders = [name for name in eligible if name not in self._committed().voters]
-        is_adding = bool(outsiders)
-        server = outsiders[0] if is_adding else eligible[0]
-        self._joining = server if is_adding else ""
+        self._joining = outsiders[0] if outsiders else ""
         self._run_only_members()
+        self._complete(ADD_VOTER if outsiders else REMOVE, (outsiders or eligible)[:1])
+
+    def _complete(self, action: str, servers: Sequence[str]) -> None:
+        """Request the same action for these servers until it's committed. Adding a non-voter promotes it."""
 
         def changes(config: Config) -> list[Change]:
-            if (server in config.voters) == is_adding:
-                return []
-            addition = PROMOTE if is_nonvoter(config, server) else ADD_VOTER
-            return [(addition if is_adding else REMOVE, server)]
+            return [
+                (PROMOTE if action == ADD_VOTER and is_nonvoter(config, name) else action, name)
+                for name in servers
+                if not _is_in_effect(action, config, name)
+            ]
 
         def is_done() -> bool:
             config = self._committed()
-            return not config.joint and (server in config.voters) == is_adding
+            return not config.joint and not changes(config)
 
-        goal = f"commit a configuration that {'has' if is_adding else 'no longer has'} {server} as a voter"
+        goal = "commit a configuration that " + " and ".join(_GOALS[action].format(name) for name in servers)
         self._retry(lambda leader: leader.change_membership(changes), is_done, CHANGES_COMPLETE, goal)
 
     def _fail_transfer(self) -> None:
