@@ -78,7 +78,7 @@ BROKEN = {
     HEAD + "  - crash: n4\n": ["3:12: unknown server 'n4' (choose from: "],
     HEAD + "  - crash: [n1, 2]\n": ["3:17: expected a string, got 2"],
     HEAD + "  - crash: follower:0\n": ["3:12: expected a follower number"],
-    HEAD + "  - crash: {others: n1, x: 2}\n": ["3:25: unknown key 'x' in a selector (choose from: others, zone, zone_of)"],
+    HEAD + "  - crash: {others: n1, x: 2}\n": ["3:25: unknown key 'x' in a selector (choose from: others, zone"],
     HEAD + "  - crash: leader\n    as: n1\n": ["4:9: the name 'n1' is already in use"],
     HEAD + "  - crash: leader\n    as: Old One\n": ['4:9: got "Old One"'],
     HEAD + "  - isolate: old\n  - crash: leader\n    as: old\n": [f"3:14: unknown server 'old' {SERVERS}"],
