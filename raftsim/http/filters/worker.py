@@ -76,7 +76,7 @@ class _Worker:
 
     def exit_if_orphaned(self, *_: object) -> None:
         if os.getppid() != self._server_pid:
-            sys.exit()
+            os._exit(0)  # A normal exit removes the signal's handler, and the next signal would kill the process.
 
     def _test(self, expression: str, fields: Fields, records: list[Record]) -> list[bool]:
         if self._source != (expression, fields):
