@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 from raftsim.bughunt.plans.run_plan import RunPlan
 from raftsim.bughunt.shrink.budget import Budget, BudgetExhausted
 from raftsim.bughunt.shrink.plan_shrinker import PlanShrinker
+from raftsim.grader.loading.feature_declaration import OPERATIONS
 from raftsim.grader.loading.implementation import Implementation
 from raftsim.grader.results.plan_conversion import PlanConversion
 from raftsim.grader.simulating.faults import Plan
@@ -56,6 +57,7 @@ class Search:
         drawn = user.declaration.draw_settings(seed)
         settings = [name for name, default in user.declaration.defaults.items() if drawn[name] != default]
         self._conversion = PlanConversion(self._original.plan, settings)
+        self._has_operations = bool(user.facts & OPERATIONS)
         self._is_impatient = False
         self._outcomes: dict[Plan, _Failure | None] = {}
 
@@ -69,6 +71,9 @@ class Search:
         if shrunk.plan.is_impatient and not self._fails_alike(replace(shrunk.plan, is_impatient=False)):
             self._is_impatient = False
             shrunk = self._shrink()
+        shorter = replace(shrunk.plan, skips_operations=True)
+        if self._original.has_recovered and self._has_operations and self._fails_alike(shorter):
+            return shrunk._replace(plan=shorter)
         return shrunk
 
     def _shrink(self) -> Shrunk:

@@ -91,6 +91,7 @@ class Plan:
     at_default: tuple[str, ...] = ()
     is_impatient: bool = False
     ends_after_recovery: bool = False
+    skips_operations: bool = False  # whether the recovered cluster gets no addition and no leadership transfers
 
     def conditions(self, unit_s: float) -> list[str]:
         """Describe the faults that apply to the entire run. `unit_s` is the election timeout."""

@@ -282,7 +282,7 @@ class Run:
     def _check_recovered_cluster(self, recovery: Recovery, clients: Clients) -> None:
         # All writes must precede the final reads.
         self.world.run_until(lambda: clients.idle, 2 * CLIENT_DEADLINE * self.cluster.timeout_s)
-        operation_checks = recovery.check_operations()
+        operation_checks = frozenset() if self.plan.skips_operations else recovery.check_operations()
         final = self._read_final_values(recovery, clients.load.mix)
         recovery.await_catch_up()
         self._check_history(clients, final)
