@@ -29,6 +29,8 @@ _RECOVERY: Final = b"\xc1recovery".hex()  # starts the command that raises the i
 # Log entry kinds
 _COMMAND: Final = 1
 _RESTORE: Final = 3
+_UPLOADS: Final = ("00", "01")  # the first byte of the restore steps that only buffer the state
+_ABORT: Final = "03"
 
 Decode = Callable[[bytes], tuple[Any, ...]]  # splits a command into its parts
 Items = dict[str, str]
@@ -158,7 +160,7 @@ class HistoryReader:
         `complete` means that the trace has every entry since the cluster was bootstrapped.
         """
         changes = {call.command: _change(call.request, call.command, decode) for call in self.calls if call.command}
-        if self._restore is not None:
+        if self._restore is not None and not self._restores_were_aborted():
             raise UnsupportedHistory(f"a restore replaced the entire state at event {self._restore.seq}")
         history = History(list(_operations(self.calls, changes)), [], {})
         log_indexes: dict[str, int] = {}  # where each command was last applied
@@ -186,6 +188,12 @@ class HistoryReader:
                 if may_lack_writes or has_offset:
                     history.inferred.append(Change(version[0], items))
         return history
+
+    def _restores_were_aborted(self) -> bool:
+        entries = [record.fields[1] for _, record in sorted(self._applied.items())]
+        steps = [str(entry["data"])[:2] for entry in entries if entry["kind"] == _RESTORE]
+        is_one_log = self.has_entire_log and not self._reuses_indexes
+        return is_one_log and steps[-1:] == [_ABORT] and set(steps) <= {*_UPLOADS, _ABORT}
 
     def _end(self, request_key: tuple[str, int], record: Record) -> None:
         if call := self._waiting.pop(request_key, None):

@@ -101,3 +101,11 @@ def test_history_with_a_restore_is_neither_checked_nor_exported(events: Events, 
     assert reason in check_trace(events, complete=False)
     with pytest.raises(ValueError, match=reason):
         check_export(events)
+
+
+@pytest.mark.parametrize(("last_step", "is_checked"), [(b"\3", True), (b"\2", False), (b"\1", False)])
+def test_only_an_aborted_restore_leaves_the_history_checkable(last_step: bytes, *, is_checked: bool) -> None:
+    restore = apply(3, b"\0", RESTORE_STEP) + apply(4, last_step, RESTORE_STEP)
+    writes = write(1, OLD) + write(2, NEW)
+    verdict = check_trace(writes + restore + read(1, "old"), complete=True)
+    assert (verdict == check_trace(writes + read(1, "old"), complete=True)) == is_checked
