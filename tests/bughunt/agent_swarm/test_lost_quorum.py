@@ -4,6 +4,7 @@ from raftsim.bughunt.agent_swarm import availability, excuses, repair
 from raftsim.bughunt.agent_swarm.agent_run import AgentRun
 from raftsim.bughunt.agent_swarm.oracle import results
 from raftsim.raft import election
+from raftsim.storm.raft_rules.checked_raft import RaftRules
 from tests.bughunt.agent_swarm.plans import ROLLBACK_ON_A_NON_VOTER, fault, passes, plan_of
 
 # The restarted server applies its whole log in one batch, which takes longer than a majority has to serve.
@@ -42,6 +43,7 @@ def test_operator_does_not_recover_if_only_a_demoted_server_could_win(monkeypatc
 
     monkeypatch.setattr(availability, "check_majority", skip)
     monkeypatch.setattr(election, "on_timeout", only_voters_campaign)
+    monkeypatch.setattr(RaftRules, "report", lambda *_: None)  # A rule would end the run before the repair.
     monkeypatch.setattr(repair, "REPAIR_S", 15)
     result = run.execute()
     assert result.failed_check == repair.CONVERGENCE

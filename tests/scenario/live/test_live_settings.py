@@ -5,7 +5,6 @@ from unittest.mock import Mock
 
 import pytest
 
-from raftsim.network import disk_faults
 from raftsim.network.faults import Faults
 from raftsim.scenario import Cluster, Ended
 from raftsim.scenario.language.load import parse
@@ -101,6 +100,6 @@ async def test_save_only_delays_snapshots(monkeypatch, path, delays):
     state.desired = {node.plan.name: Mock(disk=settings)}
     LiveDisk(node, state, DiskModel(save_min_s=2.0, save_max_s=2.0)).reset()
     faults.change({"disk": settings})
-    monkeypatch.setattr(disk_faults, "time", Mock(sleep=slept.append, monotonic=lambda: 0.0))
+    monkeypatch.setattr(faults.disk._changed, "wait_for", lambda _, timeout: slept.append(timeout))
     faults.disk.wrap(Mock(path=path)).rename("unfinished", "finished")
     assert slept == delays
