@@ -31,7 +31,7 @@ steps:
     wait: false
 
   # Inject a fault. 'leader' means the current leader, and 'as' gives that server a name for later steps.
-  # After a crash, the other servers notice at once. To test a lost host, which goes silent, use 'power_off'.
+  # After a crash, the other servers notice immediately. To test a lost host, which goes silent, use 'power_off'.
   - crash: leader
     as: old
   - until: {{leader: one, not: [old]}}

@@ -24,7 +24,7 @@ class RecoveryPlan:
     members: Mapping[str, bool]  # the members after a forced recovery, each with whether it's a voter
     lost: tuple[str, ...]  # voters that no longer have the disk that holds their vote
     outdated: tuple[str, ...]  # servers whose data is from an earlier history
-    # Those whose history `why` wouldn't give up by itself, because it may have writes that the survivor lacks.
+    # The outdated servers whose history may have writes that the survivor lacks, so the operator has to decide.
     rivals: tuple[str, ...] = field(compare=False)
     external: tuple[Server, ...]  # members that aren't local servers, so their disks are unknown
 

@@ -77,7 +77,7 @@ class FeatureRecovery(Recovery):
         return frozenset(checked)
 
     def check_removals(self) -> None:
-        """Remove a follower, or two at once with joint consensus. With non-voters, first demote and promote them."""
+        """Remove a follower, or two in one joint change. With non-voters, first demote and promote them."""
         if MEMBERSHIP not in self._features:
             return
         self._joining = ""
