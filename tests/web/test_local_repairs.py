@@ -78,6 +78,18 @@ def test_rejected_files_are_moved_aside(tmp_path):
         assert len(list(cluster.directory.rglob("*.rejected"))) == 2
 
 
+def test_finished_repair_is_not_offered_again(tmp_path):
+    with running(tmp_path, ClusterSpec(3, 0, 0, faults=True)) as cluster:
+        cluster.stop()
+        node = cluster.nodes["n1"]
+        (node.raft_dir / "peers.json").write_text(json.dumps([node.plan.rpc_address]))
+        with controls(cluster) as (url, _):
+            step = next_verdict(url)["next"]
+            assert "peers.json" in step["command"]
+            assert "told" in ask(url, "next", {"label": step["label"]})
+            assert "peers.json" not in json.dumps(ask(url, "verdict")["verdict"]["next"])
+
+
 def test_moved_servers_are_announced(tmp_path):
     with running(tmp_path, ClusterSpec(3, 0, 0, faults=True, raft_protocol=3)) as cluster:
         cluster.stop()

@@ -1,6 +1,6 @@
 """Serves the web UI for a running cluster, whether its servers are live or simulated."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
@@ -36,7 +36,7 @@ def serve_live_page(
         runner=runner,
         search=BackgroundCommands() if runner else None,  # Searches operate on the steps that users ran.
         verdict=lambda: verdict.plain() if (verdict := monitor.latest()) else None,
-        repairs=runner and _LocalRepairs(cluster, runner),
+        repairs=runner and _LocalRepairs(cluster, runner, monitor),
         public=partial(without_local_paths, directory=cluster.directory),
         private_events=cluster.plan.spec.acl,
     )
@@ -48,15 +48,23 @@ class _LocalRepairs:
 
     cluster: LocalCluster
     runner: LiveInteractiveSteps
+    monitor: Monitor
 
     def recover(self, confirmed: list[str]) -> Future[dict[str, Any]]:
         def only_asked(result: dict[str, Any]) -> bool:
             return "question" in result and not is_unfinished(self.cluster.directory)
 
-        return self.runner.replace_history(partial(recover, self.cluster, confirmed), unless=only_asked)
+        return self.runner.replace_history(partial(self._observed, recover, confirmed), unless=only_asked)
 
     def run(self, actions: list[Mapping[str, str]]) -> Future[str]:
-        return self.runner.replace_history(partial(repair, self.cluster, actions))
+        return self.runner.replace_history(partial(self._observed, repair, actions))
+
+    def _observed[A, T](self, work: Callable[[LocalCluster, A], T], argument: A) -> T:
+        """Run `work`, and wait for its verdict. An earlier one may offer actions that can't be repeated."""
+        try:
+            return work(self.cluster, argument)
+        finally:
+            self.monitor.catch_up()
 
 
 def serve_simulated_page(cluster: RewindableCluster, ports: HttpPorts | None = None) -> AbstractContextManager[str]:

@@ -1,5 +1,6 @@
 """Keeps a live cluster's verdict current for a screen. Unlike `watch.py`, it reports every round and never ends."""
 
+import os
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -8,6 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final, Self
 
+from raftsim.agent.peers_json import PEERS_JSON
 from raftsim.api_client.client import ApiError, Client
 from raftsim.api_client.tls_options import TlsOptions
 from raftsim.base.errors import Failure
@@ -38,6 +40,7 @@ from raftsim.products.servers import Servers
 from raftsim.products.survey import Surveyor
 
 _IDLE_S: Final = 10.0  # Nothing is queried once nobody has read the verdict for this long.
+_POLL_S: Final = 0.05
 _DISK_AGE_S: Final = 5.0  # Reading the logs of stopped servers is too slow for every round.
 _TOLERATED_FAILURES: Final = 2  # in a row, because another command may be changing the cluster's files
 
@@ -48,6 +51,7 @@ class Monitor:
     def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
         self._verdict: Verdict | None = None
+        self._rounds = 0
         self._error: Exception | None = None
         self._read_at = 0.0
         self._wanted = threading.Event()
@@ -65,15 +69,25 @@ class Monitor:
         """Return the verdict immediately, or None until there is one. Raises any error that ended the thread."""
         if self._error is not None:
             raise self._error
+        self._want()
+        return self._verdict
+
+    def catch_up(self) -> None:
+        """Wait until the verdict reflects everything that happened before this call, or the monitor has ended."""
+        wanted = self._rounds + 2  # The round that's under way may have looked too early.
+        while self._rounds < wanted and self._error is None and not self._stopped.wait(_POLL_S):
+            self._want()
+
+    def _want(self) -> None:
         self._read_at = time.monotonic()
         self._wanted.set()
-        return self._verdict
 
     def _run(self) -> None:
         while self._wanted.wait() and not self._stopped.is_set():
             try:
                 for verdict in verdicts(partial(follow_local, self._cluster)):
                     self._verdict = verdict
+                    self._rounds += 1
                     if self._stopped.is_set():
                         return
                     if time.monotonic() - self._read_at > _IDLE_S:
@@ -165,8 +179,8 @@ class _Disks:
 
     def add_to(self, survey: Survey, directory: Path) -> tuple[LocalProcess, ...]:
         cluster = LocalCluster.open(directory)
-        has_data = [node.has_data() for node in cluster.nodes.values()]
-        state = survey.processes, survey.faults, has_data, is_unfinished(directory)
+        files = [(node.has_data(), os.path.exists(node.raft_dir / PEERS_JSON)) for node in cluster.nodes.values()]
+        state = survey.processes, survey.faults, files, is_unfinished(directory)
         if state != self._state or time.monotonic() - self._read_at > _DISK_AGE_S:
             self._state, self._read_at = state, time.monotonic()
             self._processes = with_disks(survey.processes, directory)
