@@ -78,7 +78,8 @@ def test_rejected_files_are_moved_aside(tmp_path):
         assert len(list(cluster.directory.rglob("*.rejected"))) == 2
 
 
-def test_finished_repair_is_not_offered_again(tmp_path):
+def test_finished_repair_is_not_offered_again(tmp_path, monkeypatch):
+    monkeypatch.setattr("raftsim.ops.why.monitor.INTERVAL_S", 4)  # The repair ends between two rounds.
     with running(tmp_path, ClusterSpec(3, 0, 0, faults=True)) as cluster:
         cluster.stop()
         node = cluster.nodes["n1"]
