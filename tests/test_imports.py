@@ -91,9 +91,9 @@ def test_scripted_failovers_load_no_tool(loaded: Loaded) -> None:
     assert not loaded(runs + FAILOVER) & (TOOLS | {"aiohttp"})
 
 
-def test_property_test_without_a_client_loads_no_virtual_time(loaded: Loaded) -> None:
+def test_property_test_without_a_client_loads_no_virtual_time_or_live_servers(loaded: Loaded) -> None:
     modules = loaded(f"{PROPERTY_TEST}\nTestMachine().runTest()")
-    assert not modules & {"aiohttp", "raftsim.http.http_server", "raftsim.virtual"}
+    assert not modules & {"aiohttp", "raftsim.http.http_server", "raftsim.virtual", "raftsim.local_cluster.cluster"}
 
 
 def test_property_test_and_fixtures_load_no_tool(loaded: Loaded, tmp_path: Path) -> None:

@@ -24,11 +24,12 @@ pytest discovers the plugin automatically once raftsim is installed.
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
+from raftsim.base.garbage_collection import rare_collections
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.testing.cluster import RaftsimCluster
 
 if TYPE_CHECKING:
     from raftsim.base.errors import VacuousTestWarning as VacuousTestWarning
+    from raftsim.testing.cluster import RaftsimCluster
     from raftsim.testing.cluster_settings import ClusterSettings as ClusterSettings
     from raftsim.testing.replica_invariants import on_every_replica as on_every_replica
     from raftsim.testing.state_machine import ClusterStateMachine as ClusterStateMachine
@@ -43,11 +44,12 @@ if TYPE_CHECKING:
     from raftsim.virtual.isolation import OutsideSimulation as OutsideSimulation
     from raftsim.virtual.isolation import SimulationWarning as SimulationWarning
 
-# These are imported on first use, because tests with live servers don't need the simulator or Hypothesis.
+# These are imported on first use, because live servers, virtual time, and property tests each need different modules.
 _LAZY_IMPORTS: Final = {
     "ClusterSettings": "testing.cluster_settings",
     "ClusterStateMachine": "testing.state_machine",
     "OutsideSimulation": "virtual.isolation",
+    "RaftsimCluster": "testing.cluster",
     "SimulationWarning": "virtual.isolation",
     "SimulationStalled": "virtual.failure",
     "TestedCluster": "testing.tested_cluster",
@@ -69,4 +71,5 @@ if not TYPE_CHECKING:  # Otherwise, type checkers would accept any name.
     def __getattr__(name: str) -> object:
         if name not in _LAZY_IMPORTS:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module(f"raftsim.{_LAZY_IMPORTS[name]}"), name)
+        with rare_collections():  # Imports create many objects, but little garbage.
+            return getattr(import_module(f"raftsim.{_LAZY_IMPORTS[name]}"), name)

@@ -74,6 +74,9 @@ if TYPE_CHECKING:
     from raftsim.testing.first_calls import Start
     from raftsim.testing.rollout import Rollout
 
+_TEST: Final = st.runner()
+_VARIANTS: Final = st.integers(0, 1000)
+_STORM_SEEDS: Final = st.integers(0, 2**20)
 _KEYS: Final = st.sampled_from(KEYS)
 _SERVER_NUMBERS: Final = st.integers(0, 8)
 _BUILT_IN_STEPS: Final = 18
@@ -85,10 +88,10 @@ _FINAL_CHECKS: Final = "teardown", "the final checks"
 
 @st.composite
 def _clusters(draw: st.DrawFn) -> TestedCluster:
-    test: ClusterStateMachine = draw(st.runner())
+    test: ClusterStateMachine = draw(_TEST)
     choices = draw(cluster_choices(type(test).nodes))
     # Small batches and chunks would take too long with the amount of data that a test's own code may write.
-    variant = draw(st.integers(0, 1000)) if _is_plain(type(test)) else 0
+    variant = draw(_VARIANTS) if _is_plain(type(test)) else 0
     if not type(test).derive_calls:
         # Only a plain test has variants. Any other may override `cluster_for` with an earlier signature.
         if variant:
@@ -102,9 +105,9 @@ def _clusters(draw: st.DrawFn) -> TestedCluster:
 
 @st.composite
 def _storms(draw: st.DrawFn) -> list[Step]:
-    test: ClusterStateMachine = draw(st.runner())
+    test: ClusterStateMachine = draw(_TEST)
     room = (_STORM_STEPS // 2 if _has_own_data(type(test)) else _STORM_STEPS) - test._storm_step_count
-    seed, scope = draw(st.integers(0, 2**20)), test._storm_scope()
+    seed, scope = draw(_STORM_SEEDS), test._storm_scope()
     steps = generate_plain_storm(seed, scope, test._session) if _is_plain(type(test)) else generate_storm(seed, scope)
     del steps[room:]
     # The shrinker deletes a step by setting its byte to zero. One draw costs much less than one for each step.

@@ -74,3 +74,12 @@ def test_python_api_status_is_a_complete_copy():
     assert type(before) is dict
     assert (before["term"], before["autopilot"]) == (0, None)
     assert cluster.status("n1")["term"] > 0
+
+
+def test_only_a_changed_server_gets_a_new_status():
+    cluster = Cluster.simulated(1, nodes=5)
+    cluster.until({"converged": True})
+    target = cluster._context.target
+    before = target.statuses()
+    follower = cluster.crash("follower")
+    assert [name for name, status in target.statuses().items() if status is not before[name]] == [follower]
