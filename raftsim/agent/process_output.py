@@ -7,12 +7,11 @@ import os
 import sys
 import time
 from collections.abc import Callable
-from functools import partial
 from typing import Any, Final, Self, TextIO
 
 from raftsim.agent.config import LogFile
 from raftsim.agent.log_formats import LAYOUTS
-from raftsim.agent.output_files import RotatingFile, write_all
+from raftsim.agent.output_files import LineWriter, RotatingFile
 from raftsim.agent.output_queue import OutputQueue
 from raftsim.base.terminal_escaping import escaping
 
@@ -102,7 +101,7 @@ class ProcessOutput:
         for other_fd, queue in self._queues_by_fd.items():
             if os.path.sameopenfile(fd, other_fd):
                 return queue
-        self._queues_by_fd[fd] = self._add_queue(partial(write_all, fd))
+        self._queues_by_fd[fd] = self._add_queue(LineWriter(fd).write)
         return self._queues_by_fd[fd]
 
     def _add_queue(self, write: Callable[[list[bytes]], None]) -> OutputQueue:

@@ -1,14 +1,16 @@
 """Tests that an agent's output never blocks it, and that every line is either written or counted."""
 
+import errno
 import json
 import os
+import shutil
 import socket
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
 from pathlib import Path
-from typing import BinaryIO, TextIO
+from typing import Any, BinaryIO, TextIO
 from unittest.mock import Mock
 
 import pytest
@@ -99,6 +101,95 @@ def test_log_file_rotation(tmp_path: Path, max_files: int, kept: list[str]) -> N
         with closing(RotatingFile(settings)) as file:
             file.write(batch.split())
     assert [path.read_text() for path in sorted(settings.path.parent.iterdir())] == kept
+
+
+@pytest.mark.parametrize("failing_call", range(4))
+def test_log_file_resumes_after_each_step_of_a_rotation_fails(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, failing_call: int
+) -> None:
+    """The steps are three renames and the creation of a file. Retrying them must not delete any older file."""
+    steps = ["log.2", "log.1", "log", "new"]
+
+    def failing(function: Callable[..., Any], step_of: Callable[[Any], str]) -> Callable[..., Any]:
+        def call(path: Any, *arguments: Any) -> Any:
+            if step_of(path) == steps[failing_call]:
+                raise OSError(errno.EBUSY, "Device or resource busy")
+            return function(path, *arguments)
+
+        return call
+
+    with closing(RotatingFile(LogFile(tmp_path / "log", 1, 4))) as file:
+        file.write([b"a", b"b", b"c"])
+        with monkeypatch.context() as patch:
+            patch.setattr(os, "replace", failing(os.replace, os.path.basename))
+            patch.setattr(os, "open", failing(os.open, lambda _: "new"))
+            for _ in range(10):
+                with pytest.raises(OSError, match="busy"):
+                    file.write([b"x"])
+        file.write([b"d"])
+    assert {path.name: path.read_text() for path in tmp_path.iterdir()} == {
+        "log": "d",
+        "log.1": "c",
+        "log.2": "b",
+        "log.3": "a",
+    }
+
+
+def test_rotation_recreates_a_deleted_directory(tmp_path: Path) -> None:
+    path = tmp_path / "logs" / "log"
+    with closing(RotatingFile(LogFile(path, 1, 0))) as file:
+        file.write([b"a"])
+        shutil.rmtree(path.parent)
+        file.write([b"b"])
+    assert path.read_text() == "b"
+
+
+@pytest.mark.parametrize("destination", ["stdout", "log_file"])
+@pytest.mark.parametrize(("room", "written"), [(0, []), (3, ["los"]), (5, ["lost"])])
+def test_output_resumes_on_a_new_line_after_a_full_disk(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, destination: str, room: int, written: list[str]
+) -> None:
+    path, write = tmp_path / destination, os.write
+
+    def write_until_full(fd: int, data: bytes) -> int:
+        if (free := room - path.stat().st_size) <= 0:
+            raise OSError(errno.ENOSPC, "No space left on device")
+        return write(fd, data[:free])
+
+    with (tmp_path / "stdout").open("w", encoding="utf-8") as stdout:
+        monkeypatch.setattr(sys, "stdout", stdout)
+        with ProcessOutput() as output:
+            output.as_json = True
+            stream = output.stdout if destination == "stdout" else output.open_log_file(LogFile(path, 0, 0))
+            with monkeypatch.context() as patch:
+                patch.setattr("raftsim.agent.output_files.os", Mock(wraps=os, write=write_until_full))
+                for text in ("lost\nlost\n", "lost\n"):
+                    stream.write(text)
+                    assert output.flush(PATIENCE_S)
+            stream.write("resumed\n")
+    *before, notice, last = path.read_text().splitlines()
+    assert (before, last) == (written, "resumed")
+    assert json.loads(notice)["@message"].endswith("lines=3")
+
+
+@pytest.mark.live
+def test_agent_serves_and_resumes_its_log_after_a_failed_rotation(tmp_path: Path) -> None:
+    (port,) = free_ports("127.0.0.1", 1)
+    address, log, obstacle = f"127.0.0.1:{port}", tmp_path / "log", tmp_path / "log.1"
+    obstacle.mkdir()  # A file can't replace a directory.
+    config = tmp_path / "agent.json"
+    settings = {"log_file": str(log), "log_rotate_bytes": 20_000, "log_rotate_max_files": 1, "log_level": "DEBUG"}
+    config.write_text(json.dumps({**settings, "data_dir": str(tmp_path / "data"), "ports": {"http": port}}))
+    with running(
+        "agent", "-server", "-bootstrap-expect=1", "-bootstrap-wait=0s", "-rpc-port=0", f"-config={config}"
+    ) as agent:
+        agent.wait_for("entering leader state")
+        wait_until(lambda: get(address, "/v1/" + "x" * 8000) and dropped_lines(address))  # logs the path
+        assert get(address, "/v1/vars") == (200, b"[]")
+        obstacle.rmdir()
+        get(address, "/v1/" + "y" * 8000)
+        wait_until(lambda: obstacle.is_file() and log.exists() and "y" * 8000 in log.read_text())
+    assert "dropped log lines" in obstacle.read_text() + log.read_text()
 
 
 @pytest.mark.live
