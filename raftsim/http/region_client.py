@@ -23,6 +23,7 @@ from raftsim.http.request_response import HttpRequest, HttpResponse, ResponseHea
 from raftsim.http.send_once import send_once
 from raftsim.http.server_interface import OtherRegion
 from raftsim.network.resolver import Resolver
+from raftsim.network.tls import TlsError
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, Outcome
 
 CONNECT_S: Final = 5.0
@@ -132,6 +133,6 @@ async def _first_response(
                 ssl=region.tls() if uses_tls else True,
                 server_hostname=region.server_name if uses_tls else None,
             )
-        except (ClientConnectorError, ConnectionTimeoutError) as error:
+        except (ClientConnectorError, ConnectionTimeoutError, TlsError) as error:
             errors.append(str(error))
     raise HttpError(500, f"rpc error: failed to get conn: {'; '.join(errors)}")

@@ -52,7 +52,7 @@ class OtherRegion:
     """The information needed to reach another region.
 
     `urls` lists the operator APIs of its running servers, and `server_name` is the name in their certificates. `tls`
-    creates the SSL context for connecting to them. Each connection counts toward `files`.
+    returns the SSL context for connecting to them. Each connection counts toward `files`.
     """
 
     urls: tuple[str, ...]

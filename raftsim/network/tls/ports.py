@@ -25,6 +25,7 @@ class _Contexts:
     accepting: ssl.SSLContext | None = None
     dialing: ssl.SSLContext | None = None
     dialing_any_region: ssl.SSLContext | None = None  # like `dialing`, but for servers in any region
+    forwarding: ssl.SSLContext | None = None  # for other regions' operator APIs, if either port uses TLS
 
 
 class TlsPorts:
@@ -76,11 +77,11 @@ class TlsPorts:
         return TlsLayer(above, context, server_name=self._name, certificate_error=certificate_error, refusal=refusal)
 
     def client(self) -> ssl.SSLContext:
-        """Return the context for calling other servers' operator APIs. Raises TlsError."""
-        settings = self._settings
-        context = client_context(ca_file=settings.ca_file, cert_file=settings.cert_file, key_file=settings.key_file)
-        context.check_hostname = settings.verify_server_hostname
-        return context
+        """Return the context for calling other servers' operator APIs.
+
+        A server that doesn't use TLS itself only reads its files now, so this can raise TlsError.
+        """
+        return self._contexts.forwarding or _forwarding(self._settings)
 
     def certificate_error(self, certificate: Mapping[str, Any], region: str = "") -> str:
         """Return why `certificate` isn't valid for a server in `region` (by default, this region), or "" if it is."""
@@ -93,7 +94,7 @@ def _load(settings: TlsSettings, name: str) -> _Contexts:
         raise TlsError(settings.problem)
     https = accepting(settings, demands_certificate=settings.verify_https_client) if settings.http else None
     if not settings.rpc:
-        return _Contexts(https)
+        return _Contexts(https, forwarding=_forwarding(settings) if settings.http else None)
     accept_context = accepting(settings, demands_certificate=True)
     dial_context = dialing(settings)
     any_region_context = dialing(settings)
@@ -101,7 +102,13 @@ def _load(settings: TlsSettings, name: str) -> _Contexts:
     error = _test_handshake(accept_context, dial_context, name, named=settings.verify_server_hostname)
     if error:
         raise TlsError(f"{settings.cert_file}: other servers would reject this certificate: {error}")
-    return _Contexts(https=https, accepting=accept_context, dialing=dial_context, dialing_any_region=any_region_context)
+    return _Contexts(https, accept_context, dial_context, any_region_context, _forwarding(settings))
+
+
+def _forwarding(settings: TlsSettings) -> ssl.SSLContext:
+    context = client_context(ca_file=settings.ca_file, cert_file=settings.cert_file, key_file=settings.key_file)
+    context.check_hostname = settings.verify_server_hostname
+    return context
 
 
 def _test_handshake(accept_context: ssl.SSLContext, dial_context: ssl.SSLContext, name: str, *, named: bool) -> str:
