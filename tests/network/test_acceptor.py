@@ -90,6 +90,10 @@ async def test_connection_that_cannot_be_set_up_is_closed(server, monkeypatch, c
     client = server.connect()
     await eventually(lambda: "reset" in caplog.text)
     assert client.recv(1) == b""
+    monkeypatch.undo()
+    server.connect()
+    await eventually(lambda: server.transports)
+    assert server.budget.http.open == 1
 
 
 @pytest.mark.parametrize("turns", range(5))

@@ -1,6 +1,8 @@
 """A live leader's log stays true when its process stops running without any event."""
 
+import os
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -8,6 +10,7 @@ from raftsim.network import leadership_log
 from raftsim.network.leadership_log import LeadershipLog, read_leadership_log
 from raftsim.raft.output import Committed, RoleChanged
 from raftsim.trace.events import COMMIT, ROLE
+from tests.polling import eventually
 
 
 @pytest.fixture
@@ -62,3 +65,14 @@ async def test_full_log_stops_growing_and_is_not_used(monkeypatch, tmp_path):
     assert sizes[1] < sizes[2] == sizes[3]
     with pytest.raises(OSError, match="full"):
         read_leadership_log(tmp_path / "log", "n1", None)
+
+
+async def test_record_is_written_after_a_failed_write(clock, tmp_path, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "write", Mock(side_effect=OSError))
+        log = elected(tmp_path / "log")
+    assert not (tmp_path / "log").read_bytes()
+    await eventually((tmp_path / "log").read_bytes)
+    [period], _ = read_leadership_log(tmp_path / "log", "n1", clock.now)
+    log.close()
+    assert period.is_open

@@ -4,6 +4,8 @@ import asyncio
 import socket
 import subprocess
 import sys
+import threading
+from unittest.mock import Mock
 
 import pytest
 
@@ -135,3 +137,13 @@ asyncio.run(main())
 
 def test_hung_lookups_block_neither_the_thread_pool_nor_exit():
     subprocess.run([sys.executable, "-c", HUNG_LOOKUPS], check=True, timeout=60)
+
+
+async def test_lookups_resume_after_a_thread_cannot_start(monkeypatch):
+    monkeypatch.setattr(resolver_module, "system_addresses", lambda _: NEW)
+    resolver = Resolver()
+    with monkeypatch.context() as patch:
+        patch.setattr(threading.Thread, "start", Mock(side_effect=RuntimeError("can't start new thread")))
+        with pytest.raises(socket.gaierror, match="new thread"):
+            await resolver.resolve("a")
+    assert await resolver.resolve("a") == NEW

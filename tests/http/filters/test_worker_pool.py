@@ -155,9 +155,12 @@ def test_unusual_interpreter(new_loop):
 
 
 async def test_failure_to_start_is_reported(pool, monkeypatch, tmp_path):
-    monkeypatch.setattr(sys, "executable", str(tmp_path / "missing"))
-    with pytest.raises(HttpError, match="500 can't start a process"):
-        await select(pool, "a", "a")
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "executable", str(tmp_path / "missing"))
+        for _ in range(worker_pool.MAX_WORKERS):
+            with pytest.raises(HttpError, match="500 can't start a process"):
+                await select(pool, "a", "a")
+    assert await select(pool, "a", "a") == ["a"]
 
 
 @pytest.mark.parametrize(("name", "value"), [("frozen", True), ("executable", None)])

@@ -98,3 +98,11 @@ async def test_server_neither_waits_for_its_child_nor_hides_its_exit(monkeypatch
     assert "can't run the check" in verdict["headline"]
     wait_until(lambda: waiters)
     assert threading.current_thread() not in waiters
+
+
+async def test_child_that_cannot_start_is_retried(monkeypatch: pytest.MonkeyPatch) -> None:
+    launch = Mock(side_effect=OSError)
+    monkeypatch.setattr(verdict_process, "launching_worker", launch)
+    monkeypatch.setattr(verdict_process, "_RETRY_S", 0)
+    config, child = Mock(live_view_file="", tls=Mock(http=False)), verdict_process.VerdictProcess()
+    assert [child.latest(config)["health"] for _ in range(2)] == ["unknown"] * launch.call_count
