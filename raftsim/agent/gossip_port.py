@@ -5,8 +5,10 @@ raftsim doesn't gossip, but Nomad operators specify this port in `retry_join` an
 
 import asyncio
 import logging
+from collections.abc import Callable, Iterator
 from typing import Final
 
+from raftsim.base.counts import Recount
 from raftsim.network import peer_streams
 from raftsim.network.acceptor import Acceptor, ListeningPort
 from raftsim.network.addresses import join_address
@@ -44,6 +46,11 @@ class GossipPort:
             self._server.close()
         for writer in self._connections:
             writer.transport.abort()
+
+    def recount(self, count_accepted: Callable[[int], int]) -> Iterator[Recount]:
+        files = self._acceptor.budget.gossip
+        accepted = 0 if self._server is None else count_accepted(self._server.number)
+        yield "files for gossip connections", files.open, accepted + files.count_users()
 
     def _connect(self) -> asyncio.Protocol:
         return asyncio.StreamReaderProtocol(asyncio.StreamReader(), self._forward)

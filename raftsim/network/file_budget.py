@@ -5,12 +5,14 @@ covers outbound peer links and DNS lookups. Each kind of connection is guarantee
 grow into whatever the other kinds aren't using.
 """
 
+import asyncio
 import errno
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Final
+from typing import Any, Final
 
-UNLIMITED_FILES: Final = 1 << 20
+from raftsim.network.limits import UNLIMITED_FILES
+
 _BASE_RESERVE: Final = 24  # the standard streams, the event loop, the listening sockets, and the data directory
 _PORTS: Final = 3  # RPC, HTTP, and gossip
 
@@ -23,6 +25,7 @@ class Share:
         self._budget = budget
         self._minimum = minimum
         self._guaranteed = minimum
+        self._users: list[asyncio.Task[Any]] = []
 
     @property
     def claimed(self) -> int:
@@ -43,11 +46,19 @@ class Share:
         """Count one file as open during the block. Raises OSError if the share is full."""
         if self.open >= self.limit:
             raise OSError(errno.EMFILE, "too many open connections, try again later")
+        task = asyncio.current_task()
+        assert task is not None
+        self._users.append(task)
         self.open += 1
         try:
             yield
         finally:
             self.open -= 1
+            self._users.remove(task)
+
+    def count_users(self) -> int:
+        """Count the `use` blocks of running tasks. A task that abandons a generator can end inside such a block."""
+        return sum(not task.done() for task in self._users)
 
 
 class FileBudget:

@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 
 from raftsim.network.wire.frames import MAX_FRAME_BYTES
 
+UNLIMITED_FILES = 1 << 20
 NO_CLIENTS = "ACLs are enabled and the client protocol doesn't support tokens, so use the HTTP API instead"
 
 

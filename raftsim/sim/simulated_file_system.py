@@ -13,7 +13,7 @@ from typing import Any, Final
 from raftsim.server.storage.errors import StorageError
 from raftsim.sim.simulated_files import Inode, PowerCut, SimDirectory, SimFiles, os_error
 
-_TEMPORARY_PATH: Final = "<temporary file>"
+TEMPORARY_PATH: Final = "<temporary file>"
 
 
 class SimLock:
@@ -36,16 +36,16 @@ class SimTemporaryFile(BytesIO):
     def __init__(self, disk: SimFiles) -> None:
         super().__init__()
         self._disk = disk
-        disk.step("create", _TEMPORARY_PATH)
-        disk.check("create", _TEMPORARY_PATH)
+        disk.step("create", TEMPORARY_PATH)
+        disk.check("create", TEMPORARY_PATH)
 
     def write(self, data: Any, /) -> int:
         disk = self._disk
-        disk.check("write", _TEMPORARY_PATH)
+        disk.check("write", TEMPORARY_PATH)
         if self.tell() + len(data) > disk.room(Inode()):
             disk.effect_count["fill"] += 1
-            raise os_error(errno.ENOSPC, _TEMPORARY_PATH)
-        if disk.spend("write", _TEMPORARY_PATH, len(data)) < len(data):
+            raise os_error(errno.ENOSPC, TEMPORARY_PATH)
+        if disk.spend("write", TEMPORARY_PATH, len(data)) < len(data):
             disk.effect_count["cut_power"] += 1
             raise PowerCut
         return super().write(data)

@@ -28,7 +28,7 @@ def test_reserved_files_are_kept_from_other_shares_until_released():
     assert budget.http.limit > budget.http.open
 
 
-def test_full_share_cannot_be_used():
+async def test_full_share_cannot_be_used():
     share = FileBudget(1024).forwarding
     share.open = share.limit - 1
     with share.use(), pytest.raises(OSError, match="too many"), share.use():

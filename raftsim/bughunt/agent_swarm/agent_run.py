@@ -10,6 +10,7 @@ from random import Random
 from typing import Final
 
 from raftsim.agent.main import SHUTDOWN_TIMED_OUT, STOP_TIMEOUT_S
+from raftsim.agent_sim.agent_host import AgentHost
 from raftsim.agent_sim.client_context import ClientContext
 from raftsim.agent_sim.host import SIGKILL
 from raftsim.agent_sim.traced_events import TracedEvents
@@ -160,14 +161,19 @@ class AgentRun:
         elif event.kind == CRASH:
             self._check_exit(event)
         elif event.kind == SYNCED and self._sample.is_due():
-            self._check_counts(event)
+            self._check_counts(self.world.servers[event.node])
 
-    def _check_counts(self, event: Event) -> None:
-        host = self.world.servers[event.node]
+    def _check_all_counts(self) -> None:
+        """Include the agents whose syncs the run doesn't see, such as another region's, which forwards requests."""
+        for host in self.world.hosts.values():
+            if isinstance(host, AgentHost) and host.is_up:
+                self._check_counts(host)
+
+    def _check_counts(self, host: AgentHost) -> None:
         if host.agent is None or host.process is None:
             return
         if problem := find_wrong_count(host.agent.node.parts, host.agent.recount(host.process.sockets.count_accepted)):
-            self._rules.report(event.node, event.time, RuleBroken(CACHED_COUNTS, problem))
+            self._rules.report(host.name, self.world.now, RuleBroken(CACHED_COUNTS, problem))
 
     def _check_exit(self, event: Event) -> None:
         host = self.world.servers[event.node]
@@ -281,6 +287,7 @@ class AgentRun:
                     self._begin(operator, "drill", Random(f"{self.plan.seed}/drill/choices"))
                     await run_drill(operator, self.setup.drill)
                 await repair.check_users(operator)
+                self._check_all_counts()
                 if self.setup.final_bootstrap:
                     self._begin(operator, "bootstrap", Random(f"{self.plan.seed}/bootstrap"))
                     self.oracle.stop_users()

@@ -9,7 +9,7 @@ from typing import Final
 from raftsim.agent_sim.disk import LOG_DIR, SERVER_DIR
 from raftsim.bughunt.agent_swarm.cluster_operator import Operator
 from raftsim.bughunt.agent_swarm.expiry import RESTORE_EXPIRED, TOKEN_EXPIRED, find_unexpired
-from raftsim.bughunt.agent_swarm.procedures import grow, load_data, stop_gracefully
+from raftsim.bughunt.agent_swarm.procedures import back_up, grow, load_data, stop_gracefully
 from raftsim.bughunt.agent_swarm.repair import find_health_problem
 from raftsim.bughunt.agent_swarm.stored_logs import logs_by_history
 from raftsim.server.storage import commit_marker, disk_probe, peer_protocols
@@ -17,11 +17,13 @@ from raftsim.server.storage.files import TEMPORARY
 from raftsim.server.storage.inspection import inspect
 from raftsim.server.storage.layout import SNAPSHOTS
 from raftsim.server.storage.snapshot_file import name_of
+from raftsim.sim.simulated_file_system import TEMPORARY_PATH
 from raftsim.sim.simulated_files import os_error
 
 RESUMES: Final = "work resumes"
 
 SNAPSHOT_FAILED: Final = "a server survived a failed snapshot"
+BACKUP_FAILED: Final = "a server survived a failed backup"
 PROBE_FAILED: Final = "a server survived a failed disk probe"
 PROTOCOLS_FAILED: Final = "a server survived a failure to store its peers' protocols"
 COMMIT_INDEX_FAILED: Final = "a shutdown survived a failure to store the commit index"
@@ -29,6 +31,7 @@ ACCEPT_FAILED: Final = "a server survived a failure to accept a connection"
 SNAPSHOT_CORRUPTED: Final = "a server survived a corrupt snapshot"
 FACTS: Final = (
     SNAPSHOT_FAILED,
+    BACKUP_FAILED,
     PROBE_FAILED,
     PROTOCOLS_FAILED,
     COMMIT_INDEX_FAILED,
@@ -44,6 +47,7 @@ _RESUME_S: Final = 15.0
 async def survive_errors(operator: Operator, server: str) -> None:
     [name] = operator.deployment.select(server, operator.rng) or operator.deployment.members[:1]  # no follower
     await _fail_snapshot(operator, name)
+    await _fail_backup(operator, name)
     await _fail_probe(operator, name)
     await _fail_accept(operator, name)
     await _fail_peer_protocols(operator, name)
@@ -70,6 +74,15 @@ async def _fail_snapshot(operator: Operator, name: str) -> None:
         while not has_failed():
             await load_data(operator, 1, 0)
     await _wait_for_snapshot(operator, name, _snapshot_index(operator, name), "taking a snapshot after a failed one")
+
+
+async def _fail_backup(operator: Operator, name: str) -> None:
+    async with (
+        _failing_once(operator, name, BACKUP_FAILED, lambda path: path == TEMPORARY_PATH),
+        operator.within(_RESUME_S, RESUMES, "saving a backup after a failed one"),
+    ):
+        with operator.using([name]):
+            await back_up(operator)
 
 
 def _corrupt_newest_snapshot(operator: Operator, name: str) -> int:

@@ -1,9 +1,13 @@
 """The counts that an agent keeps outside its node match their sources, while faults break its connections."""
 
+import logging
+from contextlib import AsyncExitStack
 from random import Random
 
 import pytest
 
+from raftsim.agent.gossip_port import GossipPort
+from raftsim.agent.log_followers import LogFollower
 from raftsim.agent.output_queue import OutputQueue
 from raftsim.bughunt.agent_swarm.agent_run import execute
 from raftsim.http.background_work import BackgroundWork
@@ -11,7 +15,10 @@ from raftsim.http.http_server import HttpServer
 from raftsim.network.acceptor import ListeningPort
 from raftsim.network.inbound_connection import Listener
 from raftsim.network.peer_link import Link
+from raftsim.raft.output import Committed
 from raftsim.replicated import decoded_calls
+from raftsim.trace import server_event_buffer
+from raftsim.trace.events import COMMIT
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
 
 PLAN = plan_of(
@@ -22,9 +29,20 @@ PLAN = plan_of(
 )
 
 
-def test_counts_are_right_at_every_sync(monkeypatch):
+# Servers join through their gossip ports, and another region's server forwards a user's writes.
+RELAYING = plan_of(
+    (0, "user", {"kind": "remote", "interval_s": 0.2, "lifetime": 0}),
+    (2, "grow", {"count": 1}),
+    fault(3, "reset_connections", "leader"),
+    fault(4, "power_off", "follower", 1),
+    bootstrap="serf",
+)
+
+
+@pytest.mark.parametrize("plan", [PLAN, RELAYING])
+def test_counts_are_right_at_every_sync(plan, monkeypatch):
     monkeypatch.setattr("raftsim.storm.cached_counts._INTERVAL", 1)
-    passes(PLAN)
+    passes(plan)
 
 
 @pytest.mark.parametrize(
@@ -51,6 +69,29 @@ def test_swarm_finds_a_leak(owner, method, leak, noun, monkeypatch):
     assert text.endswith("(rule: cached counts)")
 
 
+def test_swarm_finds_a_leaked_gossip_file(monkeypatch):
+    connect = GossipPort._connect
+
+    def leaking(port):
+        port._acceptor.budget.gossip.open += 1
+        return connect(port)
+
+    monkeypatch.setattr(GossipPort, "_connect", leaking)
+    assert "files for gossip connections" in execute(RELAYING).text
+
+
+def test_swarm_finds_a_forwarded_request_that_keeps_its_file(monkeypatch):
+    blocks = []
+
+    class Forgetful(AsyncExitStack):
+        def enter_context(self, block):
+            blocks.append(block)
+            return block.__enter__()
+
+    monkeypatch.setattr("raftsim.http.region_client.AsyncExitStack", Forgetful)
+    assert "files for forwarded requests" in execute(RELAYING).text
+
+
 def test_decoded_calls(monkeypatch):
     monkeypatch.setattr(decoded_calls, "_MAX_BYTES", 20)
     calls, rng = decoded_calls.DecodedCalls(), Random(0)
@@ -70,3 +111,26 @@ def test_queued_output(monkeypatch):
     assert queue.wait_until_empty(60)
     assert queue._size == 0
     queue.close()
+
+
+def test_streamed_log(monkeypatch):
+    monkeypatch.setattr("raftsim.agent.log_followers.MAX_WAITING_BYTES", 20)
+    follower, rng = LogFollower(logging.INFO, logging.Formatter(), lambda _: None), Random(0)
+    for _ in range(100):
+        follower.put(bytes(rng.randrange(10)))
+        if rng.random() < 0.2:
+            follower.take()
+        assert follower._size == sum(map(len, follower._lines))
+
+
+def test_streamed_events(monkeypatch):
+    monkeypatch.setattr(server_event_buffer, "MAX_BYTES", 1000)
+    now, rng = 1.0, Random(0)
+    buffer = server_event_buffer.ServerEventBuffer("n1", lambda: now)
+    for index in range(300):
+        if index % 50 == 0:  # The last client leaves, and the buffer expires.
+            buffer.leave(int)
+            now += 2 * server_event_buffer.LINGER_S
+            buffer.follow(int)
+        buffer.acts[COMMIT](Committed(rng.getrandbits(index % 60), "leader", 1))
+        assert 0 < buffer._bytes == sum(len(line) for _, line in buffer._ring)

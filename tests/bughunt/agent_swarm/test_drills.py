@@ -1,5 +1,7 @@
 """Seeds take the drills in turn, and a drill fails if a server doesn't do what it requires."""
 
+from contextlib import contextmanager
+
 import pytest
 
 from raftsim.agent_sim.disk import Disk
@@ -8,6 +10,7 @@ from raftsim.bughunt.agent_swarm.agent_run import STAYS_UP, execute, generate
 from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.bughunt.plans.plan_file import plan_text
+from raftsim.http.background_work import BackgroundWork
 from raftsim.network.acceptor import ListeningPort
 from raftsim.network.disk_threads import DiskThreads
 from raftsim.server.commit_probes import CommitProbes
@@ -69,6 +72,24 @@ def test_port_must_accept_connections_after_an_error(monkeypatch):
     pause = ListeningPort._pause
     monkeypatch.setattr(ListeningPort, "_pause", lambda port: pause(port) or port._cancel_retry())
     assert "accepting connections after a failure" in execute(ERRORS).text
+
+
+def test_backups_must_resume_after_an_error(monkeypatch):
+    open_file, errors = BackgroundWork.file, {}
+
+    @contextmanager
+    def keep_failing(work):
+        if work in errors:
+            raise errors[work]
+        try:
+            with open_file(work) as file:
+                yield file
+        except OSError as error:
+            errors[work] = error
+            raise
+
+    monkeypatch.setattr(BackgroundWork, "file", keep_failing)
+    assert "saving a backup after a failed one" in execute(ERRORS).text
 
 
 def test_server_must_start_with_a_corrupt_snapshot(monkeypatch):
