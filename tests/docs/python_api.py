@@ -59,10 +59,9 @@ SHARED_MEMBERS = {
         "Each of these methods runs the [scenario step](scenario-language.md#steps) with the same name. Pass the "
         'step\'s value first, and its options as keyword arguments, as in `crash("leader", as_="old")`:'
     ),
-    "RaftsimCluster": "These members have the same arguments and effects as in [`Cluster`](#cluster): {plain}.",
+    "RaftsimCluster": "`RaftsimCluster` has every member of [`Cluster`](#cluster) except {missing}.",
     "VirtualCluster": (
-        "These members have the same arguments and effects as in [`Cluster`](#cluster): {plain}. So do "
-        "these, which you must await: {awaited}."
+        "`VirtualCluster` has every member of [`Cluster`](#cluster) except {missing}. You must await {awaited}."
     ),
 }
 FIXTURES = ("RaftsimCluster", "VirtualCluster")
@@ -144,9 +143,9 @@ def _class_section(cls: type) -> Iterator[str]:
         yield "Members:"
         yield "\n".join(described)
     if cls.__name__ in FIXTURES:
-        plain = ", ".join(f"`{name}`" for name, label in shared if not label.startswith("await "))
+        missing = ", ".join(f"`{name}`" for name in public_members(Cluster) if name not in public_members(cls))
         awaited = ", ".join(f"`{name}`" for name, label in shared if label.startswith("await "))
-        yield fill(SHARED_MEMBERS[cls.__name__].format(plain=plain, awaited=awaited), 120)
+        yield fill(SHARED_MEMBERS[cls.__name__].format(missing=missing, awaited=awaited), 120)
     elif shared:
         yield fill(SHARED_MEMBERS[cls.__name__], 120)
         yield "\n".join(f"- `{label}`" for _, label in shared)
