@@ -45,7 +45,7 @@ class Interval(TypedDict):
 
 
 class FigureDistribution(TypedDict):
-    """A figure across the seeds that have it. docs/reference/sweep-results.md describes the keys."""
+    """A figure across the seeds that have it. docs/reference/failover-figures.md describes the keys."""
 
     measured: int
     unmeasured: int

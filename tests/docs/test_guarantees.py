@@ -25,7 +25,8 @@ def test_every_promise_cites_existing_checks(section: str) -> None:
 
 
 def test_every_check_inside_the_servers_has_mutants() -> None:
-    section = PAGE.read_text().partition("## Checks inside the servers")[2].partition("\n#")[0]
+    page = (DOCS / "reference" / "checks.md").read_text()
+    section = page.partition("## Checks inside the servers")[2].partition("\n#")[0]
     listed = set(marked(" ".join(section.split())))
     assert listed == {value for name, value in vars(check_names).items() if name.isupper() and isinstance(value, str)}
     assert listed <= {mutant.failed_check for mutant in CATALOGUE.values()}

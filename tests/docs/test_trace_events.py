@@ -34,7 +34,7 @@ def test_invariants() -> None:
     expected = [
         (invariant.name, f"{invariant.description[0].upper()}{invariant.description[1:]}.") for invariant in INVARIANTS
     ]
-    assert list(table(PAGE, "Invariants").column("Description").items()) == expected
+    assert list(table(REFERENCE / "checks.md", "Invariants").column("Description").items()) == expected
 
 
 def test_objects() -> None:

@@ -1,4 +1,20 @@
-"""Executes a plan on simulated agents: the storm, the repair, a drill, and the checks of what users observed."""
+"""Executes a plan on simulated agents: the storm, the repair, a drill, and the checks of what users observed.
+
+A run has these phases, whose time limits are longer if the simulated hardware is slow:
+
+1. The storm lasts 20 seconds by default. The operator follows the manual's procedures, such as replacing a server
+   or restoring a backup, and makes ordinary mistakes. Faults strike during the procedures, and can wipe any number of
+   disks.
+2. A bare majority must serve. The faults end, but nothing has been repaired yet. The swarm picks a majority of
+   voters with intact disks, and usually kills or isolates the rest. Each of those voters must serve a write and a read
+   within 30 seconds, plus `retry_interval` if an address has changed.
+3. The repair brings every server back. Every intended member must become a healthy voter, serve a read, list each
+   live server once, and compact its log.
+4. The drill is one procedure or tolerable outage on the healthy cluster, which must succeed within a time limit.
+   Some drills run while a follower has a lasting fault, or cause the errors that a server must survive, such as a
+   corrupt snapshot.
+5. A new bootstrap ends most runs. The swarm wipes every server, and the new cluster must elect a leader promptly.
+"""
 
 import asyncio
 from collections import Counter

@@ -1,4 +1,35 @@
-"""The settings of a run, and the conditions that are never repaired because a cluster must work despite them."""
+"""The settings of a run, and the conditions that are never repaired because a cluster must work despite them.
+
+A plan's `setup` accepts these keys. Without any, a run has three agents with `bootstrap_expect` and `retry_join`,
+default settings, healthy hardware, and no users.
+
+- `servers`, `raft_protocol`, `slot_s`: As in the protocol tier.
+- `bootstrap`: How the initial servers meet. `retry_join` lists all of them, `serf` their Serf ports, `seed` one server,
+  and `dns` one name for all. `by_hand` uses `server join`. `local` uses `raftsim.servers`, and `listed` adds
+  `retry_join` to that.
+- `hostnames`, `cluster_id`, `acl`, `gossip_key`, `autopilot`, `leave_on_terminate`, `debug_log`: Whether the agents use
+  each feature. `acl` implies a gossip key.
+- `updates_expect`, `promotes_by_hand`: Whether the operator keeps `bootstrap_expect` equal to the cluster's size, and
+  promotes servers without waiting for autopilot.
+- `join_limit`: Limits each server's join attempts with `start_join` or `retry_max`. The default is `none`.
+- `minority`: Whether the other servers stay `up`, `crash`, `power_off`, or are `cut` off while a majority must serve
+  after the storm.
+- `balancer`: After the bootstrap, a server starts with only a load balancer's address in its join list. That address
+  leads to each running member in turn, including the server itself.
+- `strangers`: Starts a server at each vacated address that's in no join list. It's `idle` without a join list, a
+  `spare` with `raftsim.join`, or is `bootstrapping` or `running` another cluster. The default is `none`.
+- `calm_start`: Starts the first server before the others. A generated plan then leaves time for the bootstrap before
+  its first step.
+- `snapshot_threshold`: The number of entries between snapshots, or 0 for the default.
+- `short_waits`: Shortens `dead_after`, `server_stabilization_time`, and `retry_interval` to a few seconds.
+- `delay_s`, `kb_per_s`, `sync_s`, `lookup_s`: The speed of every link, disk, and DNS lookup. The repair doesn't change
+  these.
+- `final_bootstrap`: Ends the run by wiping every server. The new cluster must elect a leader without waiting for
+  `retry_interval`.
+- `fast_first_election`: Starts the first election as soon as the servers have connected. It's off unless the plan sets
+  it.
+- `drill`: An `action` and its arguments, which must succeed on the repaired cluster.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,6 +1,30 @@
 """What a healthy cluster must get through promptly, and without a recovery.
 
 During the storm, any procedure may fail. Each run therefore ends with one procedure or tolerable outage on its own.
+
+A plan chooses its drill in `setup`, as in `drill: {action: grow, count: 2}`. The action is one of the operator's
+procedures other than a mistake, or one of these:
+
+- `outage` (`fault`, `servers`, `until_dead`, `size`): Writes continue without a minority, which then catches up without
+  wasting bandwidth.
+- `second_outage`: A follower catches up on a large state, although other servers crash as it returns and the quorum
+  needs it.
+- `survive_errors` (`server`): The server survives one failure each to save a snapshot, save a backup, probe its disk,
+  accept a connection, store its peers' protocols, and store its commit index. It repeats the first five, and restarts
+  although its newest snapshot is corrupt. The leader then restarts, and an abandoned restore and an ACL token must
+  still expire when the clocks jump. Otherwise, the check `work resumes` fails.
+- `degraded` (`fault`, `size`, `wait`, `new_leader`, `task`): A follower has a lasting fault. Writes continue after the
+  task, which is to `remove` a peer, request a random `change`, or `stop` as many servers as `FailureTolerance` allows.
+- `advertise_wrong_address`: The server stays out after its removal.
+- `replace_leader` (`how`): No write is left unknown while the operator uses `remove`, `demote`, or `transfer` on the
+  leader.
+- `wipe_first_server` (`fault`, `down_s`): A new cluster grows from one server. That server is wiped, and returns as a
+  member.
+- `blackout`: The cluster elects a leader after every server lost power.
+- `bootstrap`: A new cluster elects a leader without waiting for `retry_interval`.
+- `interrupt_bootstrap`: A new cluster elects a leader, although a server gets a new address while they wait for the
+  last one.
+- `lose_client` (`connections`): A client host that lost power with open connections is served again.
 """
 
 import asyncio

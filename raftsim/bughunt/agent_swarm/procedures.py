@@ -2,6 +2,35 @@
 
 During the storm, a procedure is abandoned when the next one is due. Each therefore records its goal in the deployment
 first, so that `Operator.reconcile` can finish the work.
+
+A plan's steps can have these actions. `server` is `leader`, `follower`, or `any`. All arguments are required, except
+for `delay_s` and those of `user`, `back_up`, and `restore`.
+
+- `user` (`kind`, and optional habits): Starts a `client`, `http`, `lock`, `watch`, `blocking`, `stream`, `monitor`,
+  `guest`, or `remote` user on its own host. A `remote` user writes through a server in another region.
+- `grow` (`count`): Adds servers.
+- `remove` (`server`, `how`, `times`): Removes a server that's `running` or `dead`, or uses `force-leave`.
+- `make_spare` (`server`): Removes and wipes a server, and starts it with `raftsim.join`. A member then restarts with
+  its old join list.
+- `replace` (`servers`, `joint`): Replaces servers with new ones.
+- `replace_disk` (`server`, `down_s`): Wipes one of at least three voters, and restarts it after `down_s`.
+- `move` (`servers`): Restarts servers at new addresses.
+- `reuse_address` (`server`, `swaps`, `late_s`): Moves a server to another member's address. After `late_s`, that member
+  starts at a new address, or at the vacated one. Does nothing if IP addresses are the servers' IDs.
+- `change_members` (`count`): Requests random promotions, demotions, and removals in one step.
+- `demote`, `remove_wrong_peer` (`server`): Demotes or removes a server that should remain a voter. For a removal,
+  `server` can also be `same`.
+- `transfer`: Transfers leadership.
+- `rolling_restart` (`graceful`): Restarts each server in turn.
+- `load_data` (`count`, `size`): Writes large variables.
+- `back_up` (`stale`): Saves a snapshot.
+- `restore` (`times`): Restores the last snapshot.
+- `rebuild` (`fresh_backup`): Wipes every server, bootstraps again, and restores the last snapshot.
+- `recover` (`survivors`, `one_voter`): Wipes all other servers, and recovers with `peers.json`.
+- `recover_without_wiping`: Recovers one server, and starts the others with their old data.
+- `start_old_disk` (`count`): Starts servers with the disks that they had before a wipe.
+- `start_retired_server`: Starts a server that was removed.
+- `advertise_wrong_address`: Starts a new server that advertises an unused address, and removes it.
 """
 
 import asyncio

@@ -2,6 +2,32 @@
 
 `inject` covers every fault in the catalog that has `draws`. The other actions need an agent, or use values that only
 suit this tier. For example, an agent has more kinds of file operations, and writes more bytes.
+
+A plan's steps can have these faults, with the arguments in parentheses:
+
+- Process: `crash`, `power_off`, `stop`, `pause`, `send_signal` (`kind`), `slow_apply` (`apply_s`), `skew_clock`
+  (`rate`, `jump_s`).
+- Link: `cut`, `lose_packets` (`rate`), `throttle` (`kb_per_s`).
+- Network: `partition` (`shape`), `cut_link` (`peer`), `drop_messages` (`peer`, `direction`), `reject_connections`,
+  `reset_connections`, `break_dns` (`lookup_s`, `fails`).
+- Disk: `wipe`, `stall_disk`, `fail_disk` (`operation`), `fill_disk` (`free_bytes`), `cut_power` (`after`),
+  `interrupt_file` (`files`, `skip`, `failure`).
+- Shared: `inject` (`fault`, `parameters`).
+
+The faults also take these arguments:
+
+- `servers`: `leader`, `follower`, `any`, `minority`, `majority`, `founders`, `added`, `all`, `changing` (the current
+  procedure's servers), `same` (the previous fault's), or `subject` (the server that reached the milestone, or else any
+  member).
+- `for_s`: How long the fault lasts.
+- `trigger`: `now`, a milestone on any server, or an event on one of the selected servers: `write`, `commit`, `read`,
+  `role`, `config`, or `start`. With a milestone, the servers are selected when it's reached.
+- `peers`, `direction`: For a link fault, the other end (`servers`, `clients`, or `all`) and the direction (`in`, `out`,
+  or `both`).
+- `peer`: For `cut_link` and `drop_messages`, `leader` or `follower`. `drop_messages` also accepts `all`, and leaves
+  connections open, so the other direction keeps working.
+- `fault`, `parameters`: For `inject`, the same faults as in the protocol tier, as in
+  `{fault: slow_disk, parameters: {factor: 20}}`.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Mutants that break a rule for leaders (docs/reference/raft-rules.md)."""
+"""Mutants that break a rule for leaders (docs/reference/checks.md)."""
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.rules import (

@@ -1,4 +1,4 @@
-"""Mutants that break a rule for voters, followers, or a server's own state (docs/reference/raft-rules.md)."""
+"""Mutants that break a rule for voters, followers, or a server's own state (docs/reference/checks.md)."""
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, with_reproducer
 from raftsim.bughunt.mutants.reproducer_functions.rules import (

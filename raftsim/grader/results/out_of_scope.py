@@ -76,7 +76,10 @@ def _untested_features(subject: UserRaft) -> list[str]:
     declared = subject.load().declaration.features
     skipped = declared - subject.options.tested(subject.load()).facts
     undeclared = _FEATURES.keys() - declared - (set() if MEMBERSHIP in declared else {NONVOTERS, JOINT})
-    groups = ((skipped, "run without -only to test them"), (undeclared, "see 'raftsim guide test-more-raft-features'"))
+    groups = (
+        (skipped, "run without -only to test them"),
+        (undeclared, "see 'raftsim guide write-your-own-raft#test-more-features'"),
+    )
     omissions = [
         f"{', '.join(text for feature, text in _FEATURES.items() if feature in features)} ({hint})"
         for features, hint in groups

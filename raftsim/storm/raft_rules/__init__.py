@@ -1,5 +1,5 @@
 """Raft's rules for a single server, checked after each input. They include what the server must do, not only what it
-must not. See docs/reference/raft-rules.md.
+must not. See docs/reference/checks.md.
 
 - `checked_raft.py`: runs the real protocol, and passes each input to the checks
 - `rule.py`: each rule's name and requirement

@@ -1,7 +1,9 @@
 """Runs steps on a thread in virtual time, so that they strike while the program is in the middle of a request.
 
 A request takes a few milliseconds, so a random time would rarely hit it. Each step waits for one of the *moments* that
-`RequestMoments` counts instead.
+`RequestMoments` counts instead. The cluster's seed assigns each step to one of the block's first 64 requests, usually
+an early one. The step runs when that request reaches a server, just before the response leaves, or up to 3 ms after
+either.
 """
 
 import threading

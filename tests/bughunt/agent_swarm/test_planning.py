@@ -1,10 +1,10 @@
 """Generated plans are valid and varied, and invalid ones are explained."""
 
 import json
-from pathlib import Path
 
 import pytest
 
+from raftsim.bughunt.agent_swarm import cluster_setup, drills, procedures, storm_faults
 from raftsim.bughunt.agent_swarm.cluster_setup import CHOICES, Setup
 from raftsim.bughunt.agent_swarm.drills import DRILLS
 from raftsim.bughunt.agent_swarm.planning import OPERATIONS, USER, generate, validate
@@ -73,9 +73,8 @@ def test_invalid_plan(plan, message):
         validate(plan)
 
 
-def test_manual_lists_every_action_and_setting():
-    page = (Path(__file__).parents[3] / "docs/reference/swarm-plans.md").read_text()
-    section = page.partition("## Agent tier settings")[2]
+def test_docstrings_list_every_action_and_setting():
+    text = "".join(module.__doc__ for module in (cluster_setup, drills, procedures, storm_faults))
     actions = OPERATIONS | FAULTS | DRILLS
     names = [*CHOICES, *actions, *(key for action in actions.values() for key in action.parameters)]
-    assert [name for name in names if f"`{name}`" not in section] == []
+    assert [name for name in names if f"`{name}`" not in text] == []

@@ -1,6 +1,6 @@
 """The names of the oracle's checks and facts, and a run's results.
 
-docs/reference/trace-events.md states the checks that have no comment here.
+docs/reference/checks.md states the checks that have no comment here.
 """
 
 from collections import Counter

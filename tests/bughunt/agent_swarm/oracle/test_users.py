@@ -108,8 +108,8 @@ def test_invalid_users_are_rejected(changes, message):
 
 def test_the_manual_lists_every_check():
     docs = Path(__file__).parents[4] / "docs"
-    page = (docs / "reference/trace-events.md").read_text("utf-8")
-    section = page.partition("### Checks of what users observe")[2].partition("\n#")[0]
+    page = (docs / "reference/checks.md").read_text("utf-8")
+    section = page.partition("## Checks of what users observe")[2].partition("\n#")[0]
     promises = "".join(re.findall(r"(?m)^\|.*", (docs / "explanation/guarantees.md").read_text("utf-8")))
     checks = [value for name, value in vars(results).items() if name.isupper() and isinstance(value, str)]
     assert re.findall(r"(?m)^- `(.+?)`:", section) == [check for check in checks if f"`{check}`" not in promises]
