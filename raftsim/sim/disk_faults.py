@@ -4,6 +4,7 @@ Any disk can be stalled or slowed down, but the other faults require a disk that
 restarts until `repair` clears them.
 """
 
+import errno
 from collections.abc import Callable
 from math import inf
 
@@ -41,6 +42,11 @@ class DiskFaults(FilePrimitives):
         self._record("slow", str(factor).removesuffix(".0"))
         self._disk.slowness = factor
         return self._count_from_now("slow")
+
+    def fail_once(self, operation: str) -> None:
+        """Make only the next such operation fail, so that a retry would appear to work."""
+        self._device.failing_once[operation] = errno.EIO
+        self._record("fail", operation, "EIO")
 
     def fail_next_save(self, confirm: Callable[[], bool]) -> None:
         """Make the next snapshot run out of space, if `confirm` still agrees by then."""

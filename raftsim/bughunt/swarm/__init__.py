@@ -14,6 +14,8 @@
 - `change_faults.py`: faults in the middle of a membership change
 - `blocks.py`: whether a membership change has blocked the cluster, and whether the leader could have avoided that
 - `final_repair.py`: the state that the cluster must reach after the faults
+- `disk_strain.py`: disks that fail in the middle of a write, and then lose power
+- `lease_expiry.py`: a renewed lock that expires under a stable leader
 - `slow_network.py`: a failover on a slow network
 - `slow_catch_up.py`: a follower that fetches a large state over a slow link
 - `stale_data.py`: a restart with data from an earlier cluster
@@ -29,7 +31,9 @@ A third of the seeds use the default protocol settings. The additional faults ap
 - A quarter each: restores, and leases with frequent membership changes and disk losses
 - Up to a fifth: data from an earlier cluster
 - 15%: a bandwidth limit on every link
-- Every run that repairs all servers: a follower that rejects all entries. Half of them also have divergent logs.
+- Every run that repairs all servers: divergent logs, and a follower that rejects all entries
+- Half: disk failures that are followed by a power loss
+- A quarter: a lease that expires in a healthy cluster
 
 Most storms with membership changes also add servers back, until shortly before their end.
 

@@ -13,9 +13,11 @@ from raftsim.bughunt.swarm.autopilot_checks import AutopilotChecks, require_memb
 from raftsim.bughunt.swarm.blocks import Block, find_block, holds_committed_log
 from raftsim.bughunt.swarm.change_faults import ChangeFaults
 from raftsim.bughunt.swarm.coverage import KILLED_PERMANENTLY, SLOW_CATCH_UP, SLOW_FAILOVER
+from raftsim.bughunt.swarm.disk_strain import strain_disks
 from raftsim.bughunt.swarm.divergent_logs import diverge_logs
 from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.leader_changes import replace_leader
+from raftsim.bughunt.swarm.lease_expiry import let_lease_expire
 from raftsim.bughunt.swarm.slow_catch_up import catch_up_on_slow_link
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.bughunt.swarm.stale_data import restart_with_stale_data
@@ -26,6 +28,7 @@ from raftsim.faults.kinds.links import CutLinks, Isolate
 from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.faults.partition_shapes import links_around
 from raftsim.server.requests import TransferLeadership
+from raftsim.sim.disk import BYTES
 from raftsim.storm.cluster_queries import all_voters_have_their_disks
 
 REGAIN_VOTE_S: Final = 10.0  # time limit for a server that lost its disk to regain its vote
@@ -103,6 +106,16 @@ class ClosingPhases:
             self._recover_with_a_majority(rng)
 
     @AFTER_ANY_RECOVERY.add()
+    def strain_disks(self, rng: Random) -> None:
+        if self._setup.disk_form == BYTES:
+            strain_disks(self._world, rng, self._unavailable)
+
+    @AFTER_ANY_RECOVERY.add()
+    def expire_lease(self, rng: Random) -> None:
+        if self._world.samples is None:
+            let_lease_expire(self._world, rng, self._unavailable)
+
+    @AFTER_ANY_RECOVERY.add()
     def slow_failover(self, rng: Random) -> None:
         self._storm.seen[SLOW_FAILOVER] += 1
         final_repair.converge(self._world, self._unavailable)
@@ -172,7 +185,7 @@ class ClosingPhases:
         final_repair.clear_faults(world, broken)
         for name in sorted(broken):
             self._break_permanently(name, rng)
-        world.run(final_repair.QUIET_S)
+        final_repair.await_quiet(world, broken)
         self._transfer_to_broken_server(rng)
         healthy_server = next(name for name in world.names if name not in broken)
         # This write lets a leader discover that its disk has stalled. It's allowed to fail.

@@ -10,7 +10,7 @@ from raftsim.bughunt.swarm.final_repair import CONVERGENCE, STUCK_S, converge, r
 from raftsim.faults.kinds.links import Cut, Isolate
 from raftsim.faults.kinds.processes import Crash, Outage
 from raftsim.raft.roles import LEARNER
-from raftsim.server.requests import ChangeMembership
+from raftsim.server.requests import ChangeMembership, ReadMembership
 from raftsim.sim.world import World
 from raftsim.storm.cluster_queries import has_quorum, leading, settled
 
@@ -30,6 +30,7 @@ def diverge_logs(world: World, rng: Random, dead: Collection[str]) -> None:
         demoted = world.hosts[world.name_of(rng.choice(followers))].info
         start_change(world, old_leader, ChangeMembership(((LEARNER, demoted.id, demoted.address),)))
     world.faults.inject(Isolate(old_leader))
+    world.submit(old_leader, ReadMembership())
     _submit_writes(world, old_leader, rng.choice(LOST_WRITES))
 
     was_replaced = world.run_until(lambda: world.leader() != old_leader and settled(world), STUCK_S)

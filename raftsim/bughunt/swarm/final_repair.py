@@ -11,6 +11,7 @@ from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.faults.kinds.links import Cut
 from raftsim.faults.kinds.processes import Outage, Pause, Stop, Wipe
 from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.pending_requests import WATCHING
 from raftsim.server.requests import BUSY, OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.world import World
 from raftsim.storm.cluster_queries import converged, leading, members, settled
@@ -18,6 +19,7 @@ from raftsim.storm.fault_menu import repair_drawn_faults
 
 # Long enough for requests that were waiting for a leader (up to 5 s), including removals, to finish or time out.
 QUIET_S: Final = 6.0
+_POLL_S: Final = 0.1
 AGREE_S: Final = 20.0
 INSPECTIONS: Final = 5  # how many times to inspect the logs while there's no stable leader
 CONVERGE_S: Final = 600.0  # catching up is slow with one entry per Append, or with tiny snapshot chunks
@@ -47,7 +49,30 @@ def repair(world: World, dead: Collection[str], corrupt: Collection[str]) -> Non
         if name in corrupt and name not in dead and name not in world.alive:
             world.faults.inject(Wipe(name))
             world.faults.repair(Outage, name)
-    world.run(QUIET_S)
+    await_quiet(world, dead)
+
+
+def await_quiet(world: World, broken: Collection[str]) -> None:
+    """Run until nothing is left of the faults for a whole election timeout, or for QUIET_S."""
+    deadline, was_quiet = world.now + QUIET_S, False
+    while world.now < deadline:
+        is_quiet = _is_quiet(world, broken)
+        if is_quiet and was_quiet:
+            return
+        was_quiet = is_quiet
+        timeout_s = leading(world).settings.election_timeout_max_s if is_quiet else _POLL_S
+        world.advance(min(world.now + timeout_s, deadline), None)
+
+
+def _is_quiet(world: World, broken: Collection[str]) -> bool:
+    """Return whether the cluster has converged, and no request or delayed message can still disturb it."""
+    if not converged(world, broken):
+        return False
+    nodes = [host.node for host in world.hosts.values() if host.node is not None and not host.is_paused()]
+    if any(job.stage != WATCHING for node in nodes for job in node.router.jobs.open.values()):
+        return False
+    arrivals = [*world.network.clogs.values(), *(entry[0] for _, entry in world.network.in_flight())]
+    return max(arrivals, default=0.0) < world.now + leading(world).settings.heartbeat_interval_s
 
 
 def recover(world: World, *, retire: bool, dead: Collection[str]) -> None:

@@ -9,6 +9,7 @@ from raftsim.bughunt.swarm.aimed_steps import draw_aimed_steps
 from raftsim.bughunt.swarm.closing_phases import CHANGE_FAULTS
 from raftsim.bughunt.swarm.lulls import Lulls
 from raftsim.raft.roles import LEADER
+from raftsim.sim.disk import BYTES
 from raftsim.storm.fault_mix import FaultMix
 from raftsim.storm.rounds import GAPS_S, Rounds
 from raftsim.storm.setup_generator import generate_setup
@@ -16,7 +17,7 @@ from raftsim.storm.setup_generator import generate_setup
 DEATHS: Final = (0, 1, 1, 2)  # how many servers crash permanently in a run with membership changes
 SLOW_FAILOVER_SHARE: Final = 0.5
 STALE_DATA_SHARE: Final = 0.2
-DIVERGENCE_SHARE: Final = 0.5
+LEASE_EXPIRY_SHARE: Final = 0.5  # of the runs with the default timeouts. Shorter ones make the wait expensive.
 FAILED_SNAPSHOT_SHARE: Final = 0.3
 # The numbers of voters that a run with membership changes returns to. Most faults do little to a cluster of one or two.
 REGROWN_VOTERS: Final = (0, 3, 3, 4, 5)
@@ -35,6 +36,7 @@ def generate(seed: int, storm_s: float) -> RunPlan:
     generator.add_aimed_steps(storm_s)
     generator.add_leader_change(storm_s)
     generator.add_failed_snapshots(storm_s)
+    generator.add_drills(storm_s)
     steps = sorted(generator.steps, key=lambda step: step.at_s)
     return RunPlan(PROTOCOL, seed, storm_s, generator.setup.changes(), tuple(steps))
 
@@ -85,8 +87,7 @@ class _Generator:
         if not max_broken:
             if self._chance(STALE_DATA_SHARE):
                 self._add("stale_data")
-            if self._chance(DIVERGENCE_SHARE):
-                self._add("diverge_logs")
+            self._add("diverge_logs")
             self._add("reject_appends")
             if not self.setup.check_quorum:
                 self._add("lose_majority")
@@ -117,6 +118,13 @@ class _Generator:
             for name in self._rounds.names:
                 self._now = round(rng.uniform(0, storm_s / 2), 3)
                 self._add("fail_snapshot", server=name)
+
+    def add_drills(self, storm_s: float) -> None:
+        self._now = storm_s
+        if self.setup.disk_form == BYTES:
+            self._add("strain_disks")
+        if self.setup.timeout_scale == 1 and self._chance(LEASE_EXPIRY_SHARE):
+            self._add("expire_lease")
 
     def _chance(self, probability: float) -> bool:
         return self._rng.random() < probability

@@ -45,7 +45,7 @@ def _inject_and_repair(world: World, name: str, rng: Random, dead: Collection[st
     # Follow the instructions in the rejection message, as an operator would.
     world.faults.inject(Wipe(name))
     world.faults.repair(Outage, name)
-    world.run(final_repair.QUIET_S)
+    final_repair.await_quiet(world, dead)
     final_repair.converge(world, dead)
     has_vote_again = world.run_until(
         lambda: cluster_queries.all_voters_have_their_disks(world, dead), final_repair.STUCK_S

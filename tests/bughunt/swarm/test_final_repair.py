@@ -148,3 +148,24 @@ def test_leader_that_stays_busy_is_a_violation() -> None:
     leading(world).uncommitted_bytes += 100
     with pytest.raises(InvariantViolated, match="refused: busy"):
         final_repair.serve(world)
+
+
+def test_repair_only_waits_for_what_the_faults_left_behind() -> None:
+    world = World(3)
+    final_repair.await_quiet(world, ())
+    assert world.now < final_repair.QUIET_S / 2
+
+    start = world.now
+    world.clog(followers(world)[0], followers(world)[1], 3)
+    final_repair.await_quiet(world, ())
+    assert start + 3 < world.now < start + final_repair.QUIET_S
+
+
+def test_repair_waits_for_a_request_that_has_no_leader() -> None:
+    world = World(3)
+    final_repair.await_quiet(world, ())
+    isolated = followers(world)[0]
+    world.isolate(isolated)
+    pending = world.submit(isolated, put("late", "x"))
+    final_repair.await_quiet(world, [isolated])
+    assert pending.outcome is not None

@@ -59,6 +59,32 @@ def test_rule_detects_mutant(mutant, plan, rule):
     assert execute(failed_plan).verdict == "pass"
 
 
+STRAIN = plan_of({"disk_form": "bytes"}, (8.0, "strain_disks"))
+EXPIRY = plan_of({}, (8.0, "expire_lease"))
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("mutant", "plan"),
+    [
+        ("sync-error-swallowed", STRAIN),
+        ("sync-tried-again", STRAIN),
+        ("page-cache-trusted", STRAIN),
+        ("renewal-not-recorded", EXPIRY),
+        ("lock-timers-outlive-term", EXPIRY),
+        ("lost-lease-renewed", EXPIRY),
+        ("lock-delay-skipped", EXPIRY),
+        ("peers-listed-unconfirmed", DIVERGENCE),
+    ],
+)
+def test_closing_action_finds_mutant(mutant, plan):
+    run = package(mutant).module("bughunt.swarm.swarm_run").execute
+    plans = (replace(plan, seed=seed) for seed in SEEDS)
+    failed_plan = next(plan for plan in plans if run(plan).verdict == "violated")
+    assert execute(failed_plan).verdict == "pass"
+    assert run(replace(failed_plan, steps=())).verdict == "pass"
+
+
 def test_timer_must_not_restart_for_a_rejected_candidate_with_a_higher_term(monkeypatch):
     def on_vote(raft, message, now):
         term = raft.term
