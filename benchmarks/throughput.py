@@ -56,7 +56,7 @@ def main(args: Sequence[str]) -> None:
     rows: list[Row] = []
     for round in range(1, arguments.rounds + 1):
         for servers in arguments.servers:
-            for system in systems:
+            for system in systems if round % 2 else reversed(systems):  # A system's cleanup may slow down the next one.
                 rows += _drive(system, servers, round, arguments.clients, arguments.seconds)
     publish(arguments, "throughput", args, rows, _tables(rows, arguments.servers, arguments.clients), NOTE)
 
