@@ -13,6 +13,7 @@ from raftsim.server import change_events
 from raftsim.testing import ClusterError, simulate
 from raftsim.testing.virtual.virtual_target import VirtualTarget
 from raftsim.trace.server_names import Names
+from tests.call_count import counted_calls
 from tests.testing.stale_reads import repeat_first_read
 
 
@@ -257,3 +258,41 @@ async def test_durations(virtual_cluster, duration):
     virtual_cluster.link("n1", "n2", delay_s=(0, duration))
     with pytest.raises(ClusterError, match=r"after 1\.5 s"):
         await virtual_cluster.wait_until(lambda: False, duration)
+
+
+def test_checks_do_the_same_work_for_each_request_of_a_long_test():
+    def calls_per_request(count):
+        async def main(cluster):
+            for number in range(count):
+                await cluster.write("a", str(number))
+                await cluster.value("a")
+            with counted_calls() as calls:
+                await cluster.verify()
+                await cluster._check_requests()
+            return calls.total / count
+
+        return simulate(main)
+
+    assert calls_per_request(400) < 1.2 * calls_per_request(50)
+
+
+PUT_A = {"put": "/v1/var/a", "send": {"Items": {"value": "new"}}}
+
+
+async def test_operator_steps_can_write_read_and_delete_a_variable(virtual_cluster):
+    await virtual_cluster.operator(PUT_A)
+    await virtual_cluster.operator({"get": "/v1/var/a"})
+    await virtual_cluster.verify()
+    await virtual_cluster.operator({"delete": "/v1/var/a"})
+    await virtual_cluster.operator({"get": "/v1/var/a"}, status=404)
+
+
+def test_lost_write_of_an_operator_step_fails_the_test(monkeypatch):
+    repeat_first_read(monkeypatch, VirtualTarget)
+
+    async def main(cluster):
+        await cluster.value("a")
+        await cluster.operator(PUT_A)
+
+    with pytest.raises(ClusterError, match="lost a write"):
+        simulate(main)
