@@ -2,7 +2,7 @@
 
 - `simulate.py`: the function that tests call
 - `virtual_cluster.py`: the interface that tests use to inspect servers and inject faults
-- `virtual_target.py`: lets its steps wait while the program runs
+- `virtual_target.py`: lets its steps wait while the program runs, and `step_polls.py` wakes them
 - `program_run.py`: gives a program the clock and the network of a simulated cluster
 - `server_ports.py`: the servers' HTTP and RPC ports
 - `connection_tap.py`, `wire_requests.py`: find the requests on the program's connections, for faults to strike

@@ -1,10 +1,10 @@
 """Lets scenario steps run on the simulated servers while the program under test continues."""
 
 import asyncio
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import partial
 from typing import Any, Final
 
 from raftsim.check.commitment import Durability
@@ -16,12 +16,12 @@ from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.sim.sample_requests import request_text
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.world import World
+from raftsim.testing.virtual.step_polls import StepPolls
 from raftsim.testing.virtual.watched_world import WatchedWorld
 from raftsim.trace.events import APPLY, OUTCOME, REQUEST, RESTORE, START, Event
+from raftsim.virtual import threads
 from raftsim.virtual.failure import Failure
 
-_POLL_S: Final = 0.005
-_SHORTEST_SLEEP_S: Final = 1e-6  # Rounding mustn't keep time from advancing.
 _is_blocking: Final = ContextVar("is_blocking", default=False)
 
 
@@ -33,6 +33,7 @@ class VirtualTarget(SimTarget):
         self.seed = world.seed
         self.has_program = True
         self.watched = WatchedWorld(world, failure)
+        self.polls = StepPolls(self.watched)
         self._durability: Durability | None = None
         if world.checkers is None:
             self.invariants = ()
@@ -51,12 +52,17 @@ class VirtualTarget(SimTarget):
         while not predicate():
             if self.now() >= deadline:
                 return False
-            sleep_s = max(_SHORTEST_SLEEP_S, min(_POLL_S, deadline - self.now()))
-            if _is_blocking.get():
-                time.sleep(sleep_s)  # noqa: ASYNC251 - the caller can't suspend
-            else:
-                await asyncio.sleep(sleep_s)
+            await self._sleep_until(predicate, deadline)  # Another task may change the cluster before this one wakes.
         return True
+
+    async def _sleep_until(self, predicate: Callable[[], bool], deadline: float) -> None:
+        if _is_blocking.get():
+            with self.polls.polling(predicate, deadline) as has_ended:
+                threads.wait(has_ended)
+        else:
+            woken = asyncio.get_running_loop().create_future()
+            with self.polls.polling(predicate, deadline, partial(_wake, woken)):
+                await woken
 
     def submit(self, name: str, request: ClientRequest) -> Ticket:
         """Send a request whose timestamp matches the program's wall clock."""
@@ -74,6 +80,17 @@ class VirtualTarget(SimTarget):
     def lost(self) -> list[str] | None:
         leader = self._world.leader()
         return [] if leader is None else [request_text(data) for data in self.durability.lost(leader)]
+
+
+def _wake(future: asyncio.Future[None]) -> None:
+    """Complete a future, whose loop may belong to another thread, and whose task may be canceled in the meantime."""
+
+    def complete() -> None:
+        if not future.done():
+            future.set_result(None)
+
+    if not future.get_loop().is_closed():
+        future.get_loop().call_soon_threadsafe(complete)
 
 
 def _tracked_commands(world: World) -> Durability:
