@@ -1,7 +1,8 @@
 """Confidence intervals and significance tests. They only use ranks, so they assume nothing about a distribution."""
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
 from itertools import accumulate
 from math import exp, lgamma, log, sqrt
 from statistics import NormalDist
@@ -49,13 +50,21 @@ def signed_rank_test(pairs: Iterable[tuple[float, float]]) -> tuple[float, bool]
     if len(ranks) > _EXACT_PAIRS:
         deviation = sqrt(sum(rank**2 for rank in ranks))
         return 2 * NormalDist().cdf(-max(0, abs(total) - min(ranks)) / deviation), total > 0
+    return _exact_p_values(tuple(sorted(ranks)))[abs(total)], total > 0
+
+
+@lru_cache(maxsize=64)  # A comparison tests every pair of designs, and without ties, they all have the same ranks.
+def _exact_p_values(ranks: tuple[int, ...]) -> Mapping[int, float]:
+    """Return the two-sided p-value of each possible size of the signed-rank sum."""
     totals = Counter({0: 1})  # the number of ways to get each total by choosing the signs
     for rank in ranks:
         previous, totals = totals, Counter()
         for subtotal, ways in previous.items():
             totals[subtotal + rank] += ways
             totals[subtotal - rank] += ways
-    return sum(ways for each, ways in totals.items() if abs(each) >= abs(total)) / totals.total(), total > 0
+    sizes = sorted((total for total in totals if total >= 0), reverse=True)
+    tails = accumulate(totals[size] * (2 if size else 1) for size in sizes)  # Each total is as likely as its negative.
+    return {size: ways / 2 ** len(ranks) for size, ways in zip(sizes, tails, strict=True)}
 
 
 def median_test(first: Counter[float], second: Counter[float]) -> tuple[float, bool]:

@@ -15,6 +15,7 @@ from raftsim.report.inference import (
     share_interval,
     signed_rank_test,
 )
+from tests.call_count import counted_calls
 
 TRIALS = 1000
 SHAPES = {
@@ -80,3 +81,15 @@ def test_identical_designs_are_rarely_told_apart(shape, seeds):
         unpaired = [median_test(Counter(one), Counter(other))[0] for one, other in pairs]
         found.update(paired=min(holm_adjusted(paired)) <= ALPHA, unpaired=min(holm_adjusted(unpaired)) <= ALPHA)
     assert max(found.values()) <= 64  # two standard deviations above 5%
+
+
+def test_exact_distribution_is_not_counted_again_for_each_pair_of_designs():
+    def calls(seeds):
+        rng = random.Random(seeds)
+        designs = [[rng.random() for _ in range(seeds)] for _ in range(20)]
+        with counted_calls() as counted:
+            for first, second in combinations(designs, 2):
+                signed_rank_test(zip(first, second, strict=True))
+        return counted.total
+
+    assert calls(30) < 10 * calls(31)  # The test is only exact for up to 30 pairs.
