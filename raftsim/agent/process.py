@@ -65,11 +65,16 @@ class ProcessId:
         return poll_until(lambda: self.state() == DEAD, timeout_s, _POLL_S)
 
 
-def poll_until(condition: Callable[[], bool], timeout_s: float, every_s: float) -> bool:
-    """Wait until `condition` is true. Return False if it's still false after `timeout_s`."""
+def poll_until(condition: Callable[[], bool], timeout_s: float, every_s: float, *, first_s: float = 0.0) -> bool:
+    """Wait until `condition` is true. Return False if it's still false after `timeout_s`.
+
+    If `first_s` is set, the pauses start with that length, and double until they reach `every_s`.
+    """
     deadline = time.monotonic() + timeout_s
+    pause_s = first_s or every_s
     while not condition():
         if (remaining_s := deadline - time.monotonic()) <= 0:
             return False
-        time.sleep(min(every_s, remaining_s))
+        time.sleep(min(pause_s, remaining_s))
+        pause_s = min(2 * pause_s, every_s)
     return True

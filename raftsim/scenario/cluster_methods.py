@@ -142,10 +142,11 @@ class ClusterMethods(FaultShorthand):
             selector = named(via)
         else:
             selector = self._parser.parse(lambda field, names: names.selector(field), via)
+            self._context.target.discard_statuses()  # `_entry_point` also does this, and a second poll would be slow.
         # This bypasses the parser, so that the server is the one to reject an invalid request.
         with self._recorded(lambda: {"attempt": request_value(request), "via": via, "within": duration(within_s)}):
             attempt = AttemptRequest(request, selector, within_s, call)
-            run_phases.start_step(self._context, Step(self._parser.line(), "attempt", attempt))
+            run_phases.record_step(self._context, Step(self._parser.line(), "attempt", attempt))
             return await attempt.send(self._context)
 
     def _entry_point(self) -> str | None:

@@ -44,6 +44,7 @@ from raftsim.sim.sample_requests import Samples
 from raftsim.trace.timeline.leader_watch import Window
 
 POLL_S = 0.02
+_FIRST_POLL_S = 0.001  # Most waits are for one request, which takes far less than POLL_S.
 PRODUCT_POLL_S = 0.1  # products take several milliseconds to report their status
 
 
@@ -179,7 +180,7 @@ class LiveTarget:
             self._polled = -inf
 
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
-        return poll_until(predicate, limit_s, POLL_S)
+        return poll_until(predicate, limit_s, POLL_S, first_s=_FIRST_POLL_S)
 
     async def wait_async(self, predicate: Callable[[], bool], limit_s: float) -> bool:
         return self.wait(predicate, limit_s)

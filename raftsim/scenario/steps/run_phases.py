@@ -49,12 +49,16 @@ async def execute(context: RunContext, step: Step) -> None:
 
 
 def start_step(context: RunContext, step: Step) -> None:
-    """Record that a step is about to run."""
+    """Record that a step is about to run, and make it read the servers' statuses again."""
+    record_step(context, step)
+    context.target.discard_statuses()
+
+
+def record_step(context: RunContext, step: Step) -> None:
     now = context.target.now()
     context.report.line = step.line
     context.report.step_starts.append((step.line, now))
     context.server_groups.history.marks[step.verb] = now
-    context.target.discard_statuses()
 
 
 @dataclass(frozen=True, slots=True)

@@ -117,3 +117,21 @@ def test_poll_does_not_wait_for_a_server_that_is_paused_during_the_read() -> Non
     target._statuses, target._status_reads, target._polled = {"n1": {"ready": False}}, {}, 0.0
     target._poll()
     assert target._statuses == {"n1": None}
+
+
+def test_wait_notices_a_quick_response_early_and_then_polls_less_often(monkeypatch) -> None:
+    slept = []
+    monkeypatch.setattr("raftsim.agent.process.time", SimpleNamespace(monotonic=lambda: 0, sleep=slept.append))
+    assert LiveTarget.__new__(LiveTarget).wait(lambda: len(slept) == 7, 1)
+    assert slept == [0.001, 0.002, 0.004, 0.008, 0.016, 0.02, 0.02]
+
+
+@pytest.mark.live
+@pytest.mark.parametrize("via", [None, "n1"])
+def test_request_polls_the_statuses_once(raftsim_cluster, monkeypatch, via) -> None:
+    target, polls = raftsim_cluster._target, []
+    poll = target._poll
+    monkeypatch.setattr(target, "_poll_s", 3600.0)
+    monkeypatch.setattr(target, "_poll", lambda: polls.append(poll()))
+    assert raftsim_cluster.write("a", "b", via=via).ok
+    assert len(polls) == 1
