@@ -65,8 +65,8 @@ def await_quiet(world: World, broken: Collection[str]) -> None:
 
 
 def _is_quiet(world: World, broken: Collection[str]) -> bool:
-    """Return whether the cluster has converged, and no request or delayed message can still disturb it."""
-    if not converged(world, broken):
+    """Return whether the cluster has converged, and no election, request, or delayed message can still disturb it."""
+    if not converged(world, broken) or world.leader() in broken:
         return False
     nodes = [host.node for host in world.hosts.values() if host.node is not None and not host.is_paused()]
     if any(job.stage != WATCHING for node in nodes for job in node.router.jobs.open.values()):

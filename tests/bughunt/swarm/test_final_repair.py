@@ -169,3 +169,13 @@ def test_repair_waits_for_a_request_that_has_no_leader() -> None:
     pending = world.submit(isolated, put("late", "x"))
     final_repair.await_quiet(world, [isolated])
     assert pending.outcome is not None
+
+
+def test_repair_waits_for_the_successor_of_a_broken_leader() -> None:
+    world = World(3)
+    final_repair.await_quiet(world, ())
+    leader = final_repair.elected(world)
+    world.disk(followers(world)[0]).stall(2)  # The election outlasts a timeout, as it does after a split vote.
+    world.pause(leader)
+    final_repair.await_quiet(world, [leader])
+    assert world.leader() != leader
