@@ -76,12 +76,13 @@ class CommitRunner:
     def save(self, name: str, text: str) -> None:
         (self.output / name).write_text(text)
 
-    def raftsim(self, *words: object) -> str:
-        return self.python("-m", "raftsim", *words)
+    def raftsim(self, *words: object, stdin: str | None = None) -> str:
+        return self.python("-m", "raftsim", *words, stdin=stdin)
 
-    def python(self, *words: object) -> str:
+    def python(self, *words: object, stdin: str | None = None) -> str:
         command = [sys.executable, *map(str, words)]
-        return subprocess.check_output(command, cwd=self.work, env=self.environment, text=True, timeout=120)
+        options = {"cwd": self.work, "env": self.environment, "timeout": 120}
+        return subprocess.run(command, input=stdin, stdout=subprocess.PIPE, text=True, check=True, **options).stdout
 
     def interrupt_at(self, function: str, *words: object) -> None:
         """Run a raftsim command, which exits without any cleanup when it calls `function`."""

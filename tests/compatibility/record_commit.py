@@ -14,7 +14,7 @@ from typing import Any
 from urllib.request import ProxyHandler, Request, build_opener
 
 from benchmarks.isolation import isolate
-from tests.compatibility import record_since_0_5, record_since_0_6
+from tests.compatibility import record_since_0_5, record_since_0_6, record_since_0_7
 from tests.compatibility.commit_runner import PORT_OPTIONS, SWAP_STATE, CommitRunner
 from tests.compatibility.stored import COMMIT_INPUTS, PLAN_OPTIONS, SERVERS, STORED_HTTP_PORT
 from tests.polling import wait_until
@@ -106,6 +106,8 @@ class Recorder:
             record_since_0_5.record(self._runner)
         if self._runner.includes("8e799e862"):
             record_since_0_6.record(self._runner)
+        if self._runner.includes("72b11cfb4"):
+            record_since_0_7.record(self._runner)
 
     def _record_simulations(self) -> None:
         self._runner.save("plan.json", self._runner.raftsim("plan", "plan.yaml", *PLAN_OPTIONS))

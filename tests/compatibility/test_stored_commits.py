@@ -37,7 +37,8 @@ from tests.compatibility.stored import (
     raftsim,
     read,
     records_of,
-    unpack_home,
+    started_cluster,
+    unpack_cluster,
 )
 from tests.polling import wait_until
 
@@ -57,9 +58,7 @@ def for_commits(commits: list[Path]) -> pytest.MarkDecorator:
 @pytest.fixture
 def cluster_dir(commit: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Unpack the stopped cluster and its servers.json into `tmp_path`, and return the cluster's directory."""
-    home = unpack_home(commit, tmp_path)
-    monkeypatch.setenv("RAFTSIM_HOME", str(home))
-    return home / "clusters" / "stored"
+    return unpack_cluster(commit, tmp_path, monkeypatch)
 
 
 # Data directories, cluster directories and snapshot archives
@@ -108,14 +107,18 @@ def test_product_keys_in_cluster_json_are_read(commit: Path) -> None:
     assert [node.gossip_port for node in plan.nodes] == [node["gossip_port"] for node in stored_nodes]
 
 
+def archive_metadata(path: Path) -> Any:
+    with tarfile.open(path) as archive:
+        meta = archive.extractfile("meta.json")
+        assert meta is not None
+        return json.load(meta)
+
+
 @pytest.mark.parametrize(
     ("directory", "version"), [("0.1.0", 1), ("commits/693641c2", 1), ("commits/f72e7d9f", 1), ("commits/71616699", 2)]
 )
 def test_both_archive_versions_are_stored(directory: str, version: int) -> None:
-    with tarfile.open(HERE / directory / "backup.snap") as archive:
-        meta = archive.extractfile("meta.json")
-        assert meta is not None
-        assert json.load(meta)["Version"] == version
+    assert archive_metadata(HERE / directory / "backup.snap")["Version"] == version
 
 
 @for_commits(COMMITS)
@@ -126,13 +129,10 @@ def test_archive_state_is_unchanged(commit: Path) -> None:
 
 @pytest.fixture
 def running_cluster(commit: Path, cluster_dir: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
-    """Start the stored cluster on its stored ports, waiting while another test uses them."""
-    wait_until(lambda: processes.raftsim("cluster", "start", "-name=stored").returncode == 0)
-    monkeypatch.setenv("NOMAD_ADDR", f"http://127.0.0.1:{STORED_HTTP_PORT}")
     if commit not in RECOVERED:
         monkeypatch.setenv("NOMAD_TOKEN", read(commit / "token.json")["SecretID"])
-    yield cluster_dir
-    assert processes.raftsim("cluster", "destroy", "-name=stored").returncode == 0
+    with started_cluster(monkeypatch):
+        yield cluster_dir
 
 
 @pytest.mark.live
@@ -180,7 +180,9 @@ def test_recovered_server_keeps_its_history_and_raised_index(running_cluster: Pa
 @for_commits([commit / "recovered" for commit in SINCE_0_4_0])
 @pytest.mark.usefixtures("running_cluster")
 def test_recovered_servers_backup_is_restored(commit: Path) -> None:
-    assert re.search(r"Index += 2\d{3}\b", raftsim("operator", "snapshot", "inspect", commit / "backup.snap"))
+    index = archive_metadata(commit / "backup.snap")["Index"]
+    assert index > 2000
+    assert re.search(rf"Index += {index}\b", raftsim("operator", "snapshot", "inspect", commit / "backup.snap"))
     raftsim("var", "purge", "app/session")
     raftsim("operator", "snapshot", "restore", commit / "backup.snap")
     assert raftsim("var", "get", "-item=number", "app/session") == "2"

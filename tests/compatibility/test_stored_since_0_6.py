@@ -7,10 +7,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ruamel.yaml import YAML
 
 from raftsim.agent import config
-from raftsim.bughunt.plans.plan_file import plan_text, read_plan
+from raftsim.base import system
 from raftsim.machine.base import run_to_completion
 from raftsim.network.wire.discovery_messages import decode_answer, decode_discovery_request
 from raftsim.network.wire.frames import HEADER_BYTES
@@ -22,14 +21,16 @@ from tests.compatibility.stored import (
     COMMIT_INPUTS,
     HERE,
     ZONES_RESULTS,
+    check_swarm_plan,
     copy,
     field_names,
     has_all_of,
     log_of,
+    parse_yaml,
     raftsim,
     read,
     records_of,
-    unpack_home,
+    unpack_cluster,
 )
 
 SINCE_0_6_0 = sorted(path.parent for path in COMMIT_INPUTS.glob("*/faults"))
@@ -37,18 +38,12 @@ assert SINCE_0_6_0
 pytestmark = pytest.mark.parametrize("commit", SINCE_0_6_0, ids=lambda path: path.name)
 
 
-def parse_yaml(text: str) -> Any:
-    return YAML(typ="safe").load(text)
-
-
 # A local cluster with injected faults
 
 
 @pytest.fixture
 def cluster_dir(commit: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    home = unpack_home(commit / "faults", tmp_path)
-    monkeypatch.setenv("RAFTSIM_HOME", str(home))
-    return home / "clusters" / "stored"
+    return unpack_cluster(commit / "faults", tmp_path, monkeypatch)
 
 
 def faults_in(status: Any) -> list[Any]:
@@ -61,12 +56,12 @@ def current_faults() -> list[Any]:
     return faults_in(json.loads(raftsim("cluster", "status", "-name=stored", "-json")))
 
 
-def test_injected_faults_are_listed(commit: Path, cluster_dir: Path) -> None:
+def test_injected_faults_are_listed(commit: Path, cluster_dir: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An unreadable file is treated as having no faults, so only this comparison reveals a format change."""
     stored = faults_in(read(commit / "faults/status.json"))
     assert {fault["kind"] for fault in stored} == {"isolate", "link", "disk", "clock", "slow"}
-    for path in cluster_dir.glob("*/pid"):  # They date the faults to another boot, with which those have ended.
-        path.unlink()
+    *_, boot = (cluster_dir / "n1/pid").read_text().split()
+    monkeypatch.setattr(system, "boot_id", lambda: boot)  # Faults end with the boot in which they were injected.
     assert has_all_of(current_faults(), stored)
 
 
@@ -164,7 +159,4 @@ def test_result_keeps_its_figures(commit: Path, name: str) -> None:
     ids=["protocol", "agent"],
 )
 def test_swarm_plan_keeps_its_keys(commit: Path, name: str, words: str) -> None:
-    file = commit / name
-    assert [word for word in words.split() if word not in file.read_text()] == []
-    assert has_all_of(parse_yaml(plan_text(read_plan(str(file)).plan, name)), parse_yaml(file.read_text()))
-    assert "PASS" in raftsim("run", file)
+    check_swarm_plan(commit / name, words)
