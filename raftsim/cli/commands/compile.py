@@ -24,7 +24,7 @@ from raftsim.local_cluster.state_dir import unwritable
 @option("pgo", help="Use profile-guided optimization, which is faster but takes much longer to build. Requires GCC.")
 @option("remove", help="Delete the compiled build.")
 def compile_(*, pgo: bool, remove: bool) -> int:
-    """Compile the simulator to make it several times faster.
+    """Compile the simulator to make long searches faster.
 
     After you compile, 'run', 'sweep', 'shrink', 'explore', and 'mutants -search' use the compiled build and
     produce the same results as before. The build is tied to the installed version of raftsim, so recompile after you

@@ -13,6 +13,7 @@ from raftsim.api_client.client import ApiError
 from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.leadership import LEASE_S
+from raftsim.ops.why.local_disks import with_disks
 from raftsim.ops.why.local_processes import local_cluster_at, local_faults, local_processes
 from raftsim.ops.why.reliability import Risk
 from raftsim.ops.why.server_state import State
@@ -69,8 +70,6 @@ def _with_local_state(survey: Survey, directory: Path, *, needs_repair: bool) ->
     survey = replace(survey, faults=local_faults(directory))
     if not (needs_repair or survey.faults):
         return survey
-    from raftsim.ops.why.local_disks import with_disks  # noqa: PLC0415 - it's slow to import
-
     return replace(survey, processes=with_disks(survey.processes, directory))
 
 
