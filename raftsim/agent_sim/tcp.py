@@ -56,6 +56,7 @@ class Subnet:
         self.on_send = on_send
         self.interfaces: dict[str, Interface] = {}
         self.unroutable: Counter[str] = Counter()  # These hosts can't open or receive new connections.
+        self.retransmits_at: dict[str, float] = {}  # by host. The latest time set for resending to a live peer.
         self.balancers: dict[
             str, Callable[[str], str]
         ] = {}  # by IP address. Each maps a host's name to a backend's IP.
@@ -282,7 +283,11 @@ class End:
         end = self._peer if segment.kind in (_Kind.ACK, _Kind.RESET) else self
         if end is not None and end._unacknowledged and not end._will_retransmit:
             end._will_retransmit = True
-            self._timeline.at(self._timeline.now + end._retransmit_s, end._retransmit, None)
+            due = self._timeline.now + end._retransmit_s
+            self._timeline.at(due, end._retransmit, None)
+            if end._peer is not None and end._peer._exists:
+                times, name = end._interface.subnet.retransmits_at, end._interface.name
+                times[name] = max(due, times.get(name, due))
             end._retransmit_s = min(2 * end._retransmit_s, _RETRANSMIT_CAP_S)
 
     def _retransmit(self, _: None) -> None:

@@ -215,6 +215,10 @@ class AgentWorld:
         with as_running_loop(process.loop):
             return process.call(lambda: agent.node.status(measured=False))
 
+    def last_retransmission_s(self, name: str) -> float:
+        """Return when a host last resent lost data on an open connection, or when it will. That's 0 if it never has."""
+        return self._environment.subnet.retransmits_at.get(name, 0.0)
+
     def leader(self) -> str | None:
         """Return the name of the leader with the highest term, or None. Paused servers are included."""
         terms = {name: host.leader_term for name, host in self.servers.items() if host.leader_term}

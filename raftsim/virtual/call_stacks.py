@@ -25,13 +25,13 @@ def call_program[T](function: Callable[[], T]) -> T:
 
 def _program_frames(frame: FrameType | None) -> Iterator[FrameType]:
     """Yield `frame` and its callers within the program. A test's own thread has no `call_program` below it."""
-    while frame is not None and frame.f_code is not call_program.__code__ and not _is_calling_test(frame):
+    while frame is not None:
+        module = frame.f_globals.get("__name__")
+        # Reading a code object is slow, because it calls the audit hook.
+        if module in _TEST_CALLERS or (module == __name__ and frame.f_code is call_program.__code__):
+            return
         yield frame
         frame = frame.f_back
-
-
-def _is_calling_test(frame: FrameType) -> bool:
-    return frame.f_globals.get("__name__") in _TEST_CALLERS
 
 
 def is_called_from(modules: tuple[str, ...]) -> bool:

@@ -17,6 +17,7 @@ import tempfile
 import threading
 import time
 import uuid
+from asyncio import events  # Looking a name up in `asyncio` itself is slow during a run (see stable_hashes.py).
 from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -200,14 +201,14 @@ class SteppedLoop(asyncio.SelectorEventLoop):
     def call_soon(  # type: ignore[override]
         self, callback: Any, *args: Any, context: Context | None = None
     ) -> asyncio.Handle:
-        handle = asyncio.Handle(callback, args, self, context)
+        handle = events.Handle(callback, args, self, context)
         self._ready.append(handle)
         return handle
 
     def call_at(  # type: ignore[override]
         self, when: float, callback: Any, *args: Any, context: Context | None = None
     ) -> asyncio.TimerHandle:
-        timer = asyncio.TimerHandle(when, callback, args, self, context)
+        timer = events.TimerHandle(when, callback, args, self, context)
         heappush(self._timers, (when, next(self._timer_numbers), timer))
         return timer
 
@@ -217,14 +218,14 @@ class SteppedLoop(asyncio.SelectorEventLoop):
         Call this inside `asyncgen_hooks_restored`.
         """
         ready, timers = self._ready, self._timers
-        previous_loop = asyncio._get_running_loop()
-        asyncio._set_running_loop(self)
+        previous_loop = events._get_running_loop()
+        events._set_running_loop(self)
         sys.set_asyncgen_hooks(finalizer=self._asyncgen_finalizer_hook)
         self._thread_id: int | None = threading.get_ident()
         try:
             for _ in range(max_iterations):
-                if events := ready_sockets():
-                    self._process_events(events)
+                if sockets := ready_sockets():
+                    self._process_events(sockets)
                 while timers and (timers[0][0] <= now or timers[0][2]._cancelled):
                     ready.append(heappop(timers)[2])
                 if not ready:
@@ -239,7 +240,7 @@ class SteppedLoop(asyncio.SelectorEventLoop):
         finally:
             self._stopping = False
             self._thread_id = None
-            asyncio._set_running_loop(previous_loop)
+            events._set_running_loop(previous_loop)
 
     def close(self) -> None:
         super().close()

@@ -13,7 +13,7 @@
 - `first_server.py`: the drill that wipes the server from which a cluster grew
 - `survived_errors.py`: the drill that causes the errors that a server survives
 - `expiry.py`: the part of that drill in which a restore and a token expire
-- `drill_turns.py`: which drill each seed runs
+- `drill_turns.py`: which drills each seed runs
 - `availability.py`: what a connected majority must do before the repair
 - `excuses.py`: the documented limits that a run meets, some of which switch a check off
 - `cluster_operator.py`: the operator's requests, which bring the membership in line with the deployment

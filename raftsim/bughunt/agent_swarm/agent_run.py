@@ -1,4 +1,4 @@
-"""Executes a plan on simulated agents: the storm, the repair, a drill, and the checks of what users observed.
+"""Executes a plan on simulated agents: the storm, the repair, the drills, and the checks of what users observed.
 
 A run has these phases, whose time limits are longer if the simulated hardware is slow:
 
@@ -10,10 +10,12 @@ A run has these phases, whose time limits are longer if the simulated hardware i
    within 30 seconds, plus `retry_interval` if an address has changed.
 3. The repair brings every server back. Every intended member must become a healthy voter, serve a read, list each
    live server once, and compact its log.
-4. The drill is one procedure or tolerable outage on the healthy cluster, which must succeed within a time limit.
+4. Each drill is one procedure or tolerable outage on the healthy cluster, which must succeed within a time limit.
    Some drills run while a follower has a lasting fault, or cause the errors that a server must survive, such as a
    corrupt snapshot.
 5. A new bootstrap ends most runs. The swarm wipes every server, and the new cluster must elect a leader promptly.
+
+After the storm, users slow down while nothing happens to the cluster. They're idle during the last of several drills.
 """
 
 import asyncio
@@ -32,7 +34,7 @@ from raftsim.agent_sim.host import SIGKILL
 from raftsim.agent_sim.traced_events import TracedEvents
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.bughunt.agent_swarm import availability, excuses, repair, strangers, survived_errors
-from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, Operator
+from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, OPERATOR, Operator
 from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.drills import run_drill
@@ -138,7 +140,7 @@ class AgentRun:
         try:
             with self.world:
                 self._schedule()
-                stuck = self.world.call(self._operate, "operator", self.plan.storm_s + _TIMEOUT_S)
+                stuck = self.world.call(self._operate, OPERATOR, self.plan.storm_s + _TIMEOUT_S)
                 # A wrong answer or an exception may be the reason that the operator got stuck.
                 violation = self._find_logged_exception() or self.oracle.check() or self._find_hung_shutdown() or stuck
         except InvariantViolated as error:
@@ -293,15 +295,14 @@ class AgentRun:
             try:
                 await self._work_through_storm(operator)
                 await self._wait_for_slow_applies()
+                self.oracle.let_users_rest()
                 self._begin(operator, "majority", Random(f"{self.plan.seed}/majority"))
                 await availability.check_majority(operator)
                 self._begin(operator, "repair", Random(f"{self.plan.seed}/repair"))
                 await repair.repair(operator, self.plan.storm_s)
                 await repair.check_logs(operator)
                 operator.is_calm = True
-                if self.setup.drill:
-                    self._begin(operator, "drill", Random(f"{self.plan.seed}/drill/choices"))
-                    await run_drill(operator, self.setup.drill)
+                await self._run_drills(operator)
                 await repair.check_users(operator)
                 self._check_all_counts()
                 if self.setup.final_bootstrap:
@@ -326,6 +327,15 @@ class AgentRun:
                 await OPERATIONS[step.action].run(operator, **step.arguments)
                 await operator.until(operator.reconcile)
                 self.deployment.facts[_FINISHED[step.action]] += 1
+
+    async def _run_drills(self, operator: Operator) -> None:
+        drills = self.setup.drills
+        for number, drill in enumerate(drills, 1):
+            if 1 < number == len(drills):
+                await repair.check_users(operator)  # This idles the users, so that the last drill costs less.
+            # A drill's choices don't depend on its position, so shrinking can drop the others.
+            self._begin(operator, "drill", Random(f"{self.plan.seed}/drill/choices"))
+            await run_drill(operator, drill)
 
     async def _wait_for_slow_applies(self) -> None:
         """A server finishes a batch of entries at the speed at which it began, so `slow_apply` can outlast a storm."""

@@ -18,6 +18,7 @@ from raftsim.server.requests import UNKNOWN
 from raftsim.server.status_types import MemberStatus
 
 DRILL: Final = "drill"
+OPERATOR: Final = "operator"  # the name of its host
 PROMPT_S: Final = 15.0  # half of the default retry interval
 NO_LEADER: Final = "no server reports a committed configuration"
 REQUEST_S: Final = 6.0  # longer than a server waits for a leader

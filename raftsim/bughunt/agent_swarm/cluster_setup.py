@@ -28,7 +28,7 @@ default settings, healthy hardware, and no users.
   `retry_interval`.
 - `fast_first_election`: Starts the first election as soon as the servers have connected. It's off unless the plan sets
   it.
-- `drill`: An `action` and its arguments, which must succeed on the repaired cluster.
+- `drill`: An `action` and its arguments, or a list of those. Each must succeed on the repaired cluster.
 """
 
 from collections.abc import Mapping
@@ -58,7 +58,7 @@ SOMETIMES: Final = (False, False, True)
 _SLOW_SYNC_S: Final = 0.05
 _SLOW_LOOKUP_S: Final = 0.3
 _BOOTSTRAP_S: Final = 2.5
-_TUNED_SHARE: Final = 0.45  # Some themes and drills also need tuned settings.
+_TUNED_SHARE: Final = 0.2  # of the runs whose theme and drills don't need tuned settings
 _IMPAIRED_SHARE: Final = 0.35
 
 _LAYOUT: Final[Choices] = {
@@ -130,7 +130,12 @@ class Setup:
     lookup_s: float = 0.001
     final_bootstrap: bool = False  # whether the run ends by timing the bootstrap of a new cluster
     fast_first_election: bool = False  # unlike the agent's default, so that plans without this key still replay
-    drill: Mapping[str, Any] = field(default_factory=dict)  # the `action` to run after the repair, and its arguments
+    # The `action` to run after the repair and its arguments, or a list of those
+    drill: Mapping[str, Any] | list[Mapping[str, Any]] = field(default_factory=list)
+
+    @property
+    def drills(self) -> list[Mapping[str, Any]]:
+        return [drill for drill in (self.drill if isinstance(self.drill, list) else [self.drill]) if drill]
 
     @property
     def dead_after_s(self) -> float:
@@ -204,8 +209,10 @@ class Setup:
 
 def draw_setup(rng: Random, fixed: Mapping[str, Any]) -> dict[str, Any]:
     """Return the values that differ from the defaults. The `fixed` ones aren't drawn."""
+    defaults = Setup()
     values = draw(_LAYOUT, rng)
-    if rng.random() < _TUNED_SHARE:
+    needs_tuning = any(fixed[key] != getattr(defaults, key) for key in fixed.keys() & _TUNING.keys())
+    if rng.random() < _TUNED_SHARE or needs_tuning:
         values |= draw(_TUNING, rng)
     if rng.random() < _IMPAIRED_SHARE:
         values |= draw(_CONDITIONS, rng)
@@ -213,5 +220,4 @@ def draw_setup(rng: Random, fixed: Mapping[str, Any]) -> dict[str, Any]:
     values |= fixed
     values["final_bootstrap"] = not values.get("short_waits")  # A short retry interval would hide a needless wait.
     values["fast_first_election"] = rng.choice((False, True))
-    defaults = Setup()
     return {key: value for key, value in values.items() if value != getattr(defaults, key)}

@@ -10,7 +10,12 @@ from raftsim.bughunt.agent_swarm.cluster_operator import HEALTH, Operator
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.oracle.results import MAJORITY, SAFE_CHANGES, TOLERANCE
 from raftsim.bughunt.agent_swarm.oracle.status_checks import DETECTION_S
-from raftsim.bughunt.agent_swarm.procedures import change_members, load_data, remove_wrong_peer
+from raftsim.bughunt.agent_swarm.procedures import (
+    change_members,
+    grow_to_tolerate_failure,
+    load_data,
+    remove_wrong_peer,
+)
 from raftsim.bughunt.agent_swarm.repair import check_users
 
 _SERVICE_S: Final = 12.0  # allows for a request that times out, and a few elections
@@ -39,8 +44,7 @@ LASTING_FAULTS: Final[Mapping[str, Callable[[Deployment, list[str]], Iterator[No
 
 async def degraded(operator: Operator, fault: str, size: int, wait: str, task: str, *, new_leader: bool) -> None:
     deployment, world = operator.deployment, operator.world
-    if len(deployment.members) < 3:
-        return
+    await grow_to_tolerate_failure(operator)
     await check_users(operator)  # This idles the users, whose writes could take any time on a throttled link.
     faulty = deployment.last_faulted = deployment.select("follower", operator.rng)
     healthy = [name for name in deployment.members if name not in faulty]

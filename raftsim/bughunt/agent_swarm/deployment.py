@@ -140,6 +140,13 @@ class Deployment:
         self.world.timeline.at(self.world.now + _RESTART_S, self.revive, [name])
         return True
 
+    def forget_damage(self) -> None:
+        """Call this once the cluster is healthy, so that earlier faults and mistakes excuse nothing from then on."""
+        self.losses = 0
+        self.refusals.clear()
+        self.disk_errors.clear()
+        self.removed.clear()
+
     def client_bytes(self) -> int:
         """Return how many bytes all clients have sent, which limits the size of the state and the log."""
         sent = self.world.links.sent_bytes

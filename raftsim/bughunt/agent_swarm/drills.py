@@ -1,12 +1,12 @@
 """What a healthy cluster must get through promptly, and without a recovery.
 
-During the storm, any procedure may fail. Each run therefore ends with one procedure or tolerable outage on its own.
+During the storm, any procedure may fail. Each run therefore ends with procedures and tolerable outages, one at a time.
 
-A plan chooses its drill in `setup`, as in `drill: {action: grow, count: 2}`. The action is one of the operator's
-procedures other than a mistake, or one of these:
+A plan chooses a drill or a list of them in `setup`, as in `drill: {action: grow, count: 2}`. The action is one of the
+operator's procedures other than a mistake, or one of these. If it needs three servers, a smaller cluster grows first.
 
 - `outage` (`fault`, `servers`, `until_dead`, `size`): Writes continue without a minority, which then catches up without
-  wasting bandwidth.
+  wasting bandwidth. With the optional `after_retry`, a cut ends just after a failed attempt to join.
 - `second_outage`: A follower catches up on a large state, although other servers crash as it returns and the quorum
   needs it.
 - `survive_errors` (`server`): The server survives one failure each to save a snapshot, save a backup, probe its disk,
@@ -29,7 +29,9 @@ procedures other than a mistake, or one of these:
 
 import asyncio
 from collections.abc import Awaitable, Mapping
+from contextlib import suppress
 from functools import partial
+from itertools import takewhile
 from typing import Any, Final
 
 from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, PROMPT_S, Operator
@@ -42,6 +44,7 @@ from raftsim.bughunt.agent_swarm.procedures import (
     PROCEDURES,
     advertise_wrong_address,
     bootstrap,
+    grow_to_tolerate_failure,
     interrupt_bootstrap,
     load_data,
     start_servers,
@@ -50,6 +53,7 @@ from raftsim.bughunt.agent_swarm.repair import check_users, find_health_problem
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS, cut
 from raftsim.bughunt.agent_swarm.survived_errors import survive_errors
 from raftsim.bughunt.plans.actions import Actions
+from raftsim.network.discovery_request import CONNECT_S
 
 DRILLS: Final[Actions[Awaitable[None]]] = Actions(PROCEDURES)
 CATCH_UP: Final = "catch-up"
@@ -67,6 +71,7 @@ async def run_drill(operator: Operator, drill: Mapping[str, Any]) -> None:
         await DRILLS[name].run(operator, **arguments)
     async with operator.within(_RECOVERY_S, DRILL, f"becoming healthy after {name}"):
         await operator.until(partial(find_health_problem, operator))
+    operator.deployment.forget_damage()
 
 
 @DRILLS.add(
@@ -74,12 +79,14 @@ async def run_drill(operator: Operator, drill: Mapping[str, Any]) -> None:
     servers=(*ONE, "minority"),
     until_dead=(False, False, False, True),
     size=(100, 60_000),
+    after_retry=(False, True),
 )
-async def outage(operator: Operator, fault: str, servers: str, *, until_dead: bool, size: int) -> None:
+async def outage(
+    operator: Operator, fault: str, servers: str, *, until_dead: bool, size: int, after_retry: bool = False
+) -> None:
     """Take a minority out, write without it, and bring it back."""
     deployment = operator.deployment
-    if len(deployment.members) < 3:
-        return
+    await grow_to_tolerate_failure(operator)
     names = deployment.select(servers, operator.rng)
     if fault == "wipe":
         deployment.prevent_second_bootstrap(names)
@@ -92,6 +99,8 @@ async def outage(operator: Operator, fault: str, servers: str, *, until_dead: bo
     await load_data(operator, 5, size, via=operator.rng.choice(survivors))
     if until_dead:
         await asyncio.sleep(deployment.setup.dead_after_s + operator.rng.uniform(0, 15))
+    if after_retry and fault == "cut" and deployment.asks_to_join(names[0]):
+        await _wait_for_failed_join(operator, names[0])
     next(active, None)
     # No member dials a server that was removed as dead. If it's empty, it only has the balancer's address, which may
     # lead to the server itself until its next attempt.
@@ -99,12 +108,25 @@ async def outage(operator: Operator, fault: str, servers: str, *, until_dead: bo
     await _check_catch_up(operator, names, fault, PROMPT_S + (deployment.setup.retry_interval_s if may_retry else 0))
 
 
+async def _wait_for_failed_join(operator: Operator, name: str) -> None:
+    """Return when a server's next attempt to join is furthest away, so that a lucky attempt can't hide a long wait."""
+    world, since_s = operator.world, operator.world.now
+
+    async def find_problem() -> str:
+        lines = takewhile(lambda line: line.time > since_s, reversed(world.recorder.output))
+        has_failed = any(line.host == name and "joining: " in line.text for line in lines)
+        return "" if has_failed else f"{name} hasn't tried to join"
+
+    with suppress(TimeoutError):
+        async with asyncio.timeout(operator.deployment.setup.retry_interval_s + CONNECT_S):
+            await operator.until(find_problem)
+
+
 @DRILLS.add()
 async def second_outage(operator: Operator) -> None:
     """Take out other servers just as one returns, so that the quorum needs it while it catches up."""
     deployment, world = operator.deployment, operator.world
-    if len(deployment.members) < 3:
-        return
+    await grow_to_tolerate_failure(operator)
     await check_users(operator)  # This idles the users, whose large writes could fill a slow link.
     [name] = deployment.select("follower", operator.rng)
     survivors = [other for other in deployment.members if other != name]

@@ -5,7 +5,7 @@ from typing import Final
 
 from raftsim.bughunt.agent_swarm.cluster_operator import Operator
 from raftsim.bughunt.agent_swarm.oracle.results import BOOTSTRAP
-from raftsim.bughunt.agent_swarm.procedures import bootstrap, start_servers
+from raftsim.bughunt.agent_swarm.procedures import bootstrap, grow_to_tolerate_failure, start_servers
 from raftsim.bughunt.agent_swarm.stored_logs import logs_by_history
 
 _FOUNDING_KEYS: Final = ("server.bootstrap_expect", "raftsim.servers", "raftsim.join")
@@ -14,9 +14,8 @@ _JOIN_KEYS: Final = tuple(f"server.server_join.{key}" for key in ("retry_join", 
 
 async def wipe_first_server(operator: Operator, fault: str, down_s: float) -> None:
     deployment, world = operator.deployment, operator.world
+    await grow_to_tolerate_failure(operator)
     first, *others = deployment.members
-    if len(others) < 2:
-        return
     deployment.members[:] = [first]
     await bootstrap(operator)
     first_settings = {key: world.settings(first).get(key) for key in _FOUNDING_KEYS} | dict.fromkeys(_JOIN_KEYS)

@@ -5,7 +5,7 @@ from random import Random
 from typing import Any, Final, NamedTuple
 
 from raftsim.bughunt.agent_swarm.cluster_setup import CHOICES, DNS, Setup, draw_setup
-from raftsim.bughunt.agent_swarm.drill_turns import draw_drill
+from raftsim.bughunt.agent_swarm.drill_turns import draw_drills
 from raftsim.bughunt.agent_swarm.drills import DRILLS
 from raftsim.bughunt.agent_swarm.oracle.users import draw_users, validate_user
 from raftsim.bughunt.agent_swarm.procedures import MISTAKES, PROCEDURES
@@ -66,9 +66,8 @@ class _MenuEntry(NamedTuple):
 
 def generate(seed: int, storm_s: float = STORM_S) -> RunPlan:
     theme = in_turn(THEMES, seed)
-    drill, drill_setup = draw_drill(seed)
-    fixed = {**theme.setup, "bootstrap": in_turn(CHOICES["bootstrap"], seed), **drill_setup}
-    setup = {**draw_setup(Random(f"{seed}/setup"), fixed), "drill": drill}
+    drills, drill_setup = draw_drills(seed)
+    setup = {**draw_setup(Random(f"{seed}/setup"), {**theme.setup, **drill_setup}), "drill": drills}
     users = [(0.0, USER, description) for description in draw_users(Random(f"{seed}/users"))]
     calm_s = min(Setup(**setup).calm_s, storm_s / 2)
     storm = [*_draw_storm(seed, storm_s - calm_s, Setup(**setup), theme)]
@@ -182,8 +181,12 @@ def _validate_setup(setup: Mapping[str, Any]) -> None:
     values = dict(setup)
     drill = values.pop("drill", {})
     check_settings(CHOICES, values)
-    if drill == {}:
-        return
+    if drill != {}:
+        for each in drill if drill and isinstance(drill, list) else [drill]:
+            _validate_drill(each)
+
+
+def _validate_drill(drill: object) -> None:
     if not isinstance(drill, dict) or drill.get("action") not in list(DRILLS):
         raise ValueError(f"drill must have an action, which is one of: {', '.join(DRILLS)}")
     arguments = dict(drill)

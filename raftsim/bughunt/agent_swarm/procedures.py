@@ -53,6 +53,7 @@ from raftsim.network.addresses import RPC_PORT
 PROCEDURES: Final[Actions[Awaitable[None]]] = Actions()
 MISTAKES: Final[Actions[Awaitable[None]]] = Actions()
 
+_TOLERANT_CLUSTER: Final = 3
 _LARGEST_CLUSTER: Final = 7
 _START_GAPS_S: Final = (0.002, 0.02, 0.1, 0.5)
 _LATE_SERVER_SHARE: Final = 0.7
@@ -81,6 +82,13 @@ async def grow(operator: Operator, count: int) -> None:
     await operator.wait_for_leader()
     room = _LARGEST_CLUSTER - len(operator.deployment.members)
     await start_servers(operator, operator.deployment.add(min(count, room)))
+
+
+async def grow_to_tolerate_failure(operator: Operator) -> None:
+    """Give a small cluster enough voters to lose one."""
+    if (missing := _TOLERANT_CLUSTER - len(operator.deployment.members)) > 0:
+        await grow(operator, missing)
+        await operator.until(operator.reconcile)
 
 
 @PROCEDURES.add(server=ONE, how=("running", "dead", "force-leave"), times=(1, 1, 2))
@@ -309,8 +317,7 @@ async def bootstrap(operator: Operator) -> None:
 async def interrupt_bootstrap(operator: Operator) -> None:
     """While a new cluster waits for its last server, restart another one at a new address."""
     deployment = operator.deployment
-    if len(deployment.members) < 3:
-        return
+    await grow_to_tolerate_failure(operator)
     _wipe_all(operator)
     await start_servers(operator, deployment.members[:1])
     await start_servers(operator, deployment.members[1:-1])

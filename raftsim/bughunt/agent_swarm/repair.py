@@ -8,7 +8,7 @@ import asyncio
 from typing import Final
 
 from raftsim.bughunt.agent_swarm import exits
-from raftsim.bughunt.agent_swarm.cluster_operator import HEALTH, REQUEST_S, Operator, describe
+from raftsim.bughunt.agent_swarm.cluster_operator import HEALTH, OPERATOR, REQUEST_S, Operator, describe
 from raftsim.bughunt.agent_swarm.oracle.results import BOUNDED_LOG
 from raftsim.bughunt.agent_swarm.procedures import recover_from, start_empty_cluster
 from raftsim.bughunt.agent_swarm.stored_logs import can_elect, logs_by_history
@@ -29,8 +29,6 @@ _SETTLE_S: Final = 4.0  # for a leader to roll back a change, and for a bootstra
 async def repair(operator: Operator, storm_s: float) -> None:
     deployment, world = operator.deployment, operator.world
     inspect_at = world.now + _SETTLE_S
-    # TCP doubles its timeout, so it can deliver a request as long after the storm as the storm lasted.
-    requests_end_s = 2 * storm_s + REQUEST_S
 
     async def find_problem() -> str:
         nonlocal inspect_at
@@ -46,13 +44,19 @@ async def repair(operator: Operator, storm_s: float) -> None:
     async with operator.within(REPAIR_S, CONVERGENCE, "the repair"):
         await operator.until(find_problem)
     if deployment.unsettled_changes:
-        await asyncio.sleep(requests_end_s - world.now)
+        await asyncio.sleep(_requests_end_s(operator, storm_s) - world.now)
         async with operator.within(REPAIR_S, CONVERGENCE, "the repair"):
             await operator.until(find_problem)
-    deployment.losses = 0
-    deployment.refusals.clear()
-    deployment.disk_errors.clear()
-    deployment.removed.clear()
+    deployment.forget_damage()
+
+
+def _requests_end_s(operator: Operator, storm_s: float) -> float:
+    """Return when the servers will have received and finished the requests that the operator abandoned."""
+    world = operator.world
+    resent_s = max(map(world.last_retransmission_s, (OPERATOR, *world.names)))
+    end_s = max(storm_s, resent_s) + operator.deployment.allowing_for_conditions(REQUEST_S)
+    # TCP doubles its timeout, so it can't deliver a request any longer after the storm than the storm lasted.
+    return min(end_s, 2 * storm_s + REQUEST_S)
 
 
 def _discard_refused_disks(operator: Operator) -> None:

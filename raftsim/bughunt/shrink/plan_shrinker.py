@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from math import floor
 from typing import Final, Protocol
 
@@ -70,6 +71,9 @@ class PlanShrinker[F: FailedRun]:
 
     def _reset_setup(self) -> None:
         ddmin(list(self._plan.setup.items()), lambda kept: self._accept(replace(self._plan, setup=dict(kept))))
+        for key, value in self._plan.setup.items():
+            if isinstance(value, list):
+                ddmin(value, partial(self._accept_setting, key))
 
     def _shorten_gaps(self) -> None:
         """Shorten the time before the end of the storm, and before each step."""
@@ -78,6 +82,9 @@ class PlanShrinker[F: FailedRun]:
             cut_s = floor(times[index + 1] - times[index]) - SHORT_GAP_S
             while cut_s > 0 and not self._accept(_moved_earlier(self._plan, index, cut_s)):
                 cut_s //= 2
+
+    def _accept_setting(self, key: str, items: Sequence[object]) -> bool:
+        return self._accept(replace(self._plan, setup={**self._plan.setup, key: list(items)}))
 
     def _accept_steps(self, steps: Sequence[Step]) -> bool:
         return self._accept(replace(self._plan, steps=tuple(steps)))

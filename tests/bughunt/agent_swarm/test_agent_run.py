@@ -16,7 +16,7 @@ from raftsim.bughunt.plans.arguments import draw
 from raftsim.cli.arguments.sweep_arguments import load_subject
 from raftsim.faults.kinds.disks import ReadOnlyDisk
 from raftsim.server.storage.errors import StorageError
-from raftsim.trace.events import FAULT, PAUSE
+from raftsim.trace.events import FAULT, PAUSE, REQUEST, START
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
 from tests.depth import scaled
 from tests.hashseeds import outputs
@@ -137,6 +137,32 @@ def test_drill_waits_for_a_change_that_the_operator_abandoned(action):
     assert not run.deployment.removed
     drill_s = next(event.time for event in events if event.kind == "fault" and "drill" in event.subject)
     assert all(event.time < drill_s for event in events if event.kind == "config")
+
+
+def test_repair_does_not_wait_for_retransmissions_if_nothing_was_lost():
+    run = AgentRun(plan_of(storm_s=20))
+    run.deployment.unsettled_changes = 1
+    assert run.execute().virtual_s < 2 * run.plan.storm_s
+
+
+def test_users_slow_down_after_the_storm_until_the_cluster_changes():
+    drill = {"action": "outage", "fault": "crash", "servers": "follower", "until_dead": True, "size": 100}
+    user = 0, "user", {"kind": "http", "interval_s": 0.1}
+    events = []
+    assert execute(plan_of(user, drill=drill, short_waits=False, storm_s=12), [events.append]).verdict == "pass"
+    returned_s = max(event.time for event in events if event.kind == START)
+
+    def count_requests(start_s, for_s):
+        return sum(event.kind == REQUEST and start_s <= event.time < start_s + for_s for event in events)
+
+    assert count_requests(returned_s - 40, 30) < count_requests(7, 5) / 4
+    assert count_requests(returned_s, 1) > count_requests(7, 1) / 2
+
+
+def test_transfer_to_a_member_must_not_be_rejected_as_invalid(monkeypatch):
+    monkeypatch.setattr("raftsim.http.endpoints.transfer_leadership.is_address", lambda _: False)
+    steps = [(at_s, "transfer", {}) for at_s in range(3, 9)]
+    assert "rejected a target that was a member" in execute(plan_of(*steps, hostnames=True)).text
 
 
 def test_shutdown_during_a_write_is_not_an_unexpected_exit():

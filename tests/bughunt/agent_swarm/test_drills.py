@@ -6,7 +6,7 @@ import pytest
 
 from raftsim.agent_sim.disk import Disk
 from raftsim.bughunt.agent_swarm import survived_errors
-from raftsim.bughunt.agent_swarm.agent_run import STAYS_UP, execute, generate
+from raftsim.bughunt.agent_swarm.agent_run import STAYS_UP, AgentRun, execute, generate
 from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.bughunt.plans.plan_file import plan_text
@@ -18,6 +18,7 @@ from raftsim.server.compaction import Compaction
 from raftsim.server.restore_expiry import RestoreExpiry
 from raftsim.server.storage import commit_marker
 from raftsim.server.token_expiry import TokenExpiry
+from raftsim.trace.events import FAULT
 from tests.bughunt.agent_swarm.plans import passes, plan_of
 from tests.cli.terminal import run
 
@@ -26,17 +27,44 @@ ERRORS = plan_of(drill={"action": "survive_errors", "server": "follower"}, snaps
 
 def test_first_seeds_have_outages_that_outlast_dead_after():
     setups = [Setup(**generate(seed).setup) for seed in range(2)]
-    assert all(setup.drill["until_dead"] and setup.autopilot and setup.servers >= 3 for setup in setups)
+    assert all(setup.autopilot and any(drill.get("until_dead") for drill in setup.drills) for setup in setups)
     assert [setup.short_waits for setup in setups] == [False, True]
 
 
 @pytest.mark.parametrize("first", [0, 5, 1_000_003])
 def test_consecutive_seeds_have_the_main_drills_and_slow_hardware(first):
-    setups = [Setup(**generate(seed, 1).setup) for seed in range(first, first + 13)]
+    setups = [Setup(**generate(seed, 1).setup) for seed in range(first, first + 7)]
     main = {"outage", "second_outage", "lose_client", "degraded", "survive_errors", "recover", "rebuild"}
-    assert {setup.drill["action"] for setup in setups} >= main
+    main |= {"replace_leader", "interrupt_bootstrap", "wipe_first_server"}
+    assert {drill["action"] for setup in setups for drill in setup.drills} >= main
     assert any(setup.has_slow_disks for setup in setups)
     assert any(setup.has_slow_dns for setup in setups)
+
+
+def test_drills_run_in_order():
+    drills = [{"action": "grow", "count": 1}, {"action": "lose_client", "connections": 10}, {"action": "blackout"}]
+    events = []
+    assert execute(plan_of(drill=drills), [events.append]).verdict == "pass"
+    faults = [event.subject for event in events if event.kind == FAULT]
+    expected = [("add", "n4"), ("power off", "pool"), ("power off", "n4")]
+    assert [fault for fault in faults if fault in expected] == expected
+
+
+@pytest.mark.parametrize("action", ["second_outage", "interrupt_bootstrap"])
+def test_small_cluster_grows_for_a_drill_that_needs_three_servers(action):
+    run = AgentRun(plan_of(servers=1, drill={"action": action}))
+    assert run.execute().verdict == "pass"
+    assert len(run.deployment.members) == 3
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("seed", range(3))
+def test_cut_that_ends_after_a_retry_exposes_a_wait_for_the_next_one(seed):
+    drill = {"action": "outage", "fault": "cut", "servers": "any", "until_dead": True, "size": 100, "after_retry": True}
+    plan = plan_of(drill=drill, short_waits=False, seed=seed)
+    result = package("rejoin-waits-for-interval").module("bughunt.agent_swarm.agent_run").execute(plan)
+    assert "hasn't joined" in result.text
+    passes(plan)
 
 
 @pytest.mark.parametrize("servers", [1, 3])

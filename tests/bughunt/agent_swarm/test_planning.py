@@ -27,7 +27,7 @@ def test_plans_are_valid_json(plans):
 
 def test_plans_use_every_action_and_setting(plans):
     assert {step.action for plan in plans for step in plan.steps} == {USER, *OPERATIONS, *FAULTS}
-    assert {plan.setup["drill"]["action"] for plan in plans} == set(DRILLS)
+    assert {drill["action"] for plan in plans for drill in plan.setup["drill"]} == set(DRILLS)
     for key, values in CHOICES.items():
         assert {getattr(Setup(**plan.setup), key) for plan in plans} == set(values)
 
@@ -56,6 +56,7 @@ def test_a_third_of_the_plans_keep_the_default_timings_and_limits(plans):
         (plan_of(servers=99), "setup: servers must be an integer from 1 to 5, got 99"),
         (plan_of(colour=1), "setup: unknown key 'colour'"),
         (plan_of(drill=[]), "setup: drill must have an action"),
+        (plan_of(drill=[{"action": "blackout"}, {}]), "setup: drill must have an action"),
         (plan_of(drill={"action": "grow"}), "setup: grow requires 'count'"),
         (plan_of((1, "explode", {})), "step 1: unknown action 'explode'"),
         (plan_of(fault(1, "crash", ["n1"])), "step 1: servers must be one of"),

@@ -32,6 +32,16 @@ def test_only_the_necessary_steps_settings_and_time_remain():
     assert failure == reproduce(plan)
 
 
+def test_only_the_necessary_items_of_a_setting_remain():
+    def needs_item(plan):
+        return SimpleNamespace(virtual_s=0) if "b" in plan.setup.get("items", ()) else None
+
+    plan = RunPlan("agent", 1, 1.0, {"items": ["a", "b", "c"]}, ())
+    shrinker = PlanShrinker(plan, needs_item(plan), needs_item, Budget(100), lambda _: None)
+    shrinker.run()
+    assert shrinker.best[0].setup == {"items": ["b"]}
+
+
 def test_budget_limits_the_runs():
     updates = []
     shrinker = shrinker_with(Budget(2), updates.append)

@@ -27,6 +27,7 @@ _CHECKS: Final[Mapping[tuple[str, str, int], Callable[[Truth, Reply], None]]] = 
     ("GET", "/v1/operator/raft/configuration", 200): operator_checks.check_configuration,
     ("DELETE", "/v1/operator/raft/peer", 200): operator_checks.check_removal,
     ("PUT", "/v1/operator/raft/transfer-leadership", 200): operator_checks.check_transfer,
+    ("PUT", "/v1/operator/raft/transfer-leadership", 400): operator_checks.check_rejected_transfer,
     ("GET", "/v1/raftsim/members", 200): operator_checks.check_members,
     ("GET", "/v1/status/leader", 200): operator_checks.check_leader,
     ("GET", "/v1/status/peers", 200): operator_checks.check_peers,
@@ -46,6 +47,7 @@ class Shared(Protocol):
 
     token: str
     addresses: list[str]
+    changed_at: float
     truth: Truth
     requested: Requested
 

@@ -83,13 +83,24 @@ def check_transfer(truth: Truth, reply: Reply) -> None:
     document = reply.json()
     old, new = document["From"], document["To"]
     is_target = reply.query.get("id") == new["ID"] or reply.query.get("address") == new["Address"]
-    runs = truth.receivers(replace(reply.call, via=""))
-    views = [view for run in runs for view in run.views_since(reply.call.sent_at) if view.id == old["ID"]]
+    views = [view for view in _views_during(truth, reply) if view.id == old["ID"]]
     terms = [view.term for view in views if view.role == LEADER]
     if not is_target or not terms or document["Noop"] != (old == new):
         truth.fail(MEMBERSHIP, reply.call, f"returned the wrong servers: {document}")
     elif old != new and all(view.term <= min(terms) for view in views):
         truth.fail(MEMBERSHIP, reply.call, f"succeeded, but {old['ID']} didn't step down")
+
+
+def check_rejected_transfer(truth: Truth, reply: Reply) -> None:
+    """No fault makes a member an invalid target. Even a deposed leader may respond, from its own configuration."""
+    leaders = [view for view in _views_during(truth, reply) if view.role == LEADER]
+    if leaders and all(_target(view.config, reply) for view in leaders):
+        truth.fail(MEMBERSHIP, reply.call, f"rejected a target that was a member throughout the request: {reply}")
+
+
+def _views_during(truth: Truth, reply: Reply) -> list[View]:
+    runs = truth.receivers(replace(reply.call, via=""))
+    return [view for run in runs for view in run.views_since(reply.call.sent_at)]
 
 
 def _require(truth: Truth, reply: Reply, actual: object, expected: Callable[[View], object]) -> None:

@@ -2,7 +2,8 @@
 
 from collections import Counter
 from collections.abc import Callable, Mapping
-from typing import Any
+from math import inf
+from typing import Any, Final
 
 from raftsim.agent_sim.client_context import ClientContext
 from raftsim.agent_sim.process import Process
@@ -18,9 +19,11 @@ from raftsim.bughunt.agent_swarm.oracle.user import User
 from raftsim.bughunt.agent_swarm.oracle.users import create_user
 from raftsim.bughunt.agent_swarm.oracle.writes import Requested
 from raftsim.check.violation import Violation
-from raftsim.trace.events import FAULT, Event
+from raftsim.trace.events import CONFIG, CRASH, FAULT, ROLE, START, Event
 
 __all__ = ["FACTS", "HttpApi", "Oracle", "Reply"]
+
+_CHANGES: Final = frozenset({FAULT, START, CRASH, ROLE, CONFIG})
 
 
 class Oracle:
@@ -33,6 +36,7 @@ class Oracle:
     def __init__(self, world: AgentWorld) -> None:
         self.token = ""
         self.addresses = list(world.names)
+        self.changed_at = inf  # the time of the last of the _CHANGES, once users may rest
         self.truth = Truth(world)
         self.requested = Requested()
         self._users: dict[User, Process] = {}
@@ -48,7 +52,16 @@ class Oracle:
     def observe(self, event: Event) -> None:
         if event.kind == FAULT:
             self.truth.fewest_servers = min(self.truth.fewest_servers, len(self.addresses))
+        if event.kind in _CHANGES and event.time > self.changed_at:
+            self.changed_at = event.time
+            for user in self._users:
+                if user.is_resting:
+                    self._call_in_process(user, user.wake)
         self.truth.observe(event)
+
+    def let_users_rest(self) -> None:
+        """From now on, let users slow down between faults, restarts, elections, and membership changes."""
+        self.changed_at = self.truth.world.now
 
     def start_user(self, name: str, description: Mapping[str, Any]) -> None:
         """Start a user on the host `name`. Raises ValueError if the description is invalid."""

@@ -16,6 +16,8 @@ from raftsim.bughunt.agent_swarm.oracle.request_style import Style
 from raftsim.bughunt.agent_swarm.oracle.truth import Call
 from raftsim.client.client import Client
 
+_BUSY_S: Final = 1.0  # how long users keep their pace after a change
+_BACKOFF: Final = 2
 _FINAL_INTERVAL_S: Final = 0.5
 _FINAL_TIMEOUT_S: Final = 10.0
 
@@ -54,6 +56,7 @@ class User(ABC):
         self.rng = Random(habits.seed)
         self.succeeded_at = -inf
         self.finishing_since = inf
+        self.is_resting = False
         self.last_result = "none"
         self._server = ""
         self._style = Style.draw(self.rng)
@@ -75,9 +78,21 @@ class User(ABC):
                 if self.habits.lifetime and number % self.habits.lifetime == 0:
                     await self.disconnect()
                 self._wakeup.clear()
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(self.next_pause_s()):
-                        await self._wakeup.wait()
+                await self._pause(self.next_pause_s())
+                await self._rest()
+
+    async def _pause(self, for_s: float | None) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(for_s):
+                await self._wakeup.wait()
+
+    async def _rest(self) -> None:
+        """Back off while nothing happens to the cluster. Requests are most of a run's cost, and show little then."""
+        quiet_s = self.world.now - self.shared.changed_at
+        if quiet_s > _BUSY_S and not self.is_finishing:
+            self.is_resting = True
+            await self._pause(_BACKOFF * quiet_s)
+            self.is_resting = False
 
     def next_pause_s(self) -> float | None:
         if self.is_finishing:  # Users stop after a success, so that the watchers can catch up.
@@ -89,11 +104,14 @@ class User(ABC):
     def nudge(self) -> None:
         rng = Random(f"{self.habits.seed}/{self.world.now:.1f}")
         if not self.is_finishing and rng.random() < self.habits.alertness:
-            self._wakeup.set()
+            self.wake()
+
+    def wake(self) -> None:
+        self._wakeup.set()
 
     def finish(self) -> None:
         self.finishing_since = self.world.now
-        self._wakeup.set()
+        self.wake()
 
     @property
     def is_finishing(self) -> bool:
