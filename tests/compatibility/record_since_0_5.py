@@ -43,7 +43,7 @@ steps = tuple(replace(step, number=number) for number, step in enumerate(in_orde
 plan = next(
     plan
     for plan in plans
-    if {"join_limit", "minority", "drill"} <= plan.setup.keys() and plan.setup["drill"]["action"] == "degraded"
+    if {"join_limit", "minority", "drill"} <= plan.setup.keys() and "degraded" in str(plan.setup["drill"])
 )
 print(plan_text(replace(plan, steps=steps), "every-action.yaml"), end="")
 """

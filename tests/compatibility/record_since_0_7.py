@@ -44,7 +44,7 @@ plans = (plan_generator.generate(seed, 5) for seed in count())
 save("new-actions.yaml", next(plan for plan in plans if actions <= {step.action for step in plan.steps}))
 for drill in ("survive_errors", "replace_leader", "wipe_first_server"):
     plans = (planning.generate(seed, 5) for seed in count())
-    plan = next(plan for plan in plans if plan.setup["drill"]["action"] == drill)
+    plan = next(plan for plan in plans if drill in str(plan.setup["drill"]))  # one drill, or a list of them
     save(f"drill-{drill}.yaml", replace(plan, steps=()))
 """
 

@@ -11,6 +11,7 @@ from raftsim.agent.free_ports import free_ports
 from raftsim.agent.peers_json import complete_interrupted_recovery
 from raftsim.agent.reserved_incarnation import reserve_incarnation
 from raftsim.agent.server_files import node_id_for, read_node_id
+from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.plans.plan_file import plan_text, read_plan
 from raftsim.cli.commands.replay import DIFFERENT, SAME
 from raftsim.cli.main import main
@@ -221,6 +222,6 @@ def test_swarm_plan_keeps_every_action(commit: Path) -> None:
     assert actions >= {"inject", "cut_link", "drop_messages", "reset_connections"}
     assert "remote" in {step.arguments.get("kind") for step in plan.steps}
     assert plan.setup.keys() >= {"join_limit", "minority"}
-    assert plan.setup["drill"]["action"] == "degraded"
+    assert "degraded" in [drill["action"] for drill in Setup(**plan.setup).drills]
     assert has_all_of(YAML(typ="safe").load(plan_text(plan, file.name)), YAML(typ="safe").load(file.read_text()))
     assert "PASS" in raftsim("run", file)
