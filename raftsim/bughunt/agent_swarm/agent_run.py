@@ -15,7 +15,7 @@ A run has these phases, whose time limits are longer if the simulated hardware i
    corrupt snapshot.
 5. A new bootstrap ends most runs. The swarm wipes every server, and the new cluster must elect a leader promptly.
 
-After the storm, users slow down while nothing happens to the cluster. They're idle during the last of several drills.
+After the storm, users slow down while nothing happens to the cluster.
 """
 
 import asyncio
@@ -329,10 +329,7 @@ class AgentRun:
                 self.deployment.facts[_FINISHED[step.action]] += 1
 
     async def _run_drills(self, operator: Operator) -> None:
-        drills = self.setup.drills
-        for number, drill in enumerate(drills, 1):
-            if 1 < number == len(drills):
-                await repair.check_users(operator)  # This idles the users, so that the last drill costs less.
+        for drill in self.setup.drills:
             # A drill's choices don't depend on its position, so shrinking can drop the others.
             self._begin(operator, "drill", Random(f"{self.plan.seed}/drill/choices"))
             await run_drill(operator, drill)

@@ -63,6 +63,7 @@ _OUTAGE_TURNS: Final = (
 )
 # No drill can follow these. One may leave a membership request pending, and the other leaves the clocks hours apart.
 _FINAL: Final = ("degraded", "survive_errors")
+_IDLING: Final = ("replace_leader", "second_outage")  # These idle the users, whose load the other drills need.
 _SHARED: Final = [name for name in DRILLS if name not in _FINAL]
 
 
@@ -80,4 +81,8 @@ def draw_drills(seed: int) -> tuple[list[dict[str, Any]], dict[str, Any]]:
         if turn.bootstrap:
             setup["bootstrap"] = in_turn(turn.bootstrap, rounds)
     rng.shuffle(groups)  # Only the first finds the cluster as the storm left it.
-    return sorted(chain(*groups), key=lambda drill: drill["action"] in _FINAL), setup
+    return sorted(chain(*groups), key=_rank), setup
+
+
+def _rank(drill: dict[str, Any]) -> tuple[bool, bool]:
+    return drill["action"] in _FINAL, drill["action"] in _IDLING

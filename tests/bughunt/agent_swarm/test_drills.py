@@ -41,6 +41,16 @@ def test_consecutive_seeds_have_the_main_drills_and_slow_hardware(first):
     assert any(setup.has_slow_dns for setup in setups)
 
 
+def test_users_keep_working_during_a_later_drill():
+    run = AgentRun(plan_of((0, "user", {"kind": "http", "interval_s": 0.1}), drill=[{"action": "blackout"}] * 2))
+    drills = []
+    run.world.recorder.add_observer(lambda event: event.subject == ("operator", "drill") and drills.append(event))
+    finish, finished_after = run.oracle.finish, []
+    run.oracle.finish = lambda: finished_after.append(len(drills)) or finish()
+    assert run.execute().verdict == "pass"
+    assert finished_after == [2]
+
+
 def test_drills_run_in_order():
     drills = [{"action": "grow", "count": 1}, {"action": "lose_client", "connections": 10}, {"action": "blackout"}]
     events = []
