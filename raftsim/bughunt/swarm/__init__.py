@@ -33,7 +33,7 @@ A third of the seeds use the default protocol settings. The additional faults ap
 - 15%: a bandwidth limit on every link
 - Every run that repairs all servers: divergent logs, and a follower that rejects all entries
 - Half: disk failures that are followed by a power loss
-- A quarter: a lease that expires in a healthy cluster
+- A sixth: a lease that expires in a healthy cluster
 
 Most storms with membership changes also add servers back, until shortly before their end.
 

@@ -17,7 +17,6 @@ from raftsim.storm.setup_generator import generate_setup
 DEATHS: Final = (0, 1, 1, 2)  # how many servers crash permanently in a run with membership changes
 SLOW_FAILOVER_SHARE: Final = 0.5
 STALE_DATA_SHARE: Final = 0.2
-LEASE_EXPIRY_SHARE: Final = 0.5  # of the runs with the default timeouts. Shorter ones make the wait expensive.
 FAILED_SNAPSHOT_SHARE: Final = 0.3
 # The numbers of voters that a run with membership changes returns to. Most faults do little to a cluster of one or two.
 REGROWN_VOTERS: Final = (0, 3, 3, 4, 5)
@@ -123,7 +122,8 @@ class _Generator:
         self._now = storm_s
         if self.setup.disk_form == BYTES:
             self._add("strain_disks")
-        if self.setup.timeout_scale == 1 and self._chance(LEASE_EXPIRY_SHARE):
+        # `raftsim judge` can't check a history with locks, so other seeds stay without them.
+        if self._mix.lock and self.setup.timeout_scale == 1:  # Shorter timeouts make the wait expensive.
             self._add("expire_lease")
 
     def _chance(self, probability: float) -> bool:
