@@ -14,7 +14,7 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.pending_requests import WATCHING
 from raftsim.server.requests import BUSY, OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.world import World
-from raftsim.storm.cluster_queries import converged, leading, members, settled
+from raftsim.storm.cluster_queries import all_voters_have_their_disks, converged, leading, members, settled
 from raftsim.storm.fault_menu import repair_drawn_faults
 
 # Long enough for requests that were waiting for a leader (up to 5 s), including removals, to finish or time out.
@@ -67,6 +67,8 @@ def await_quiet(world: World, broken: Collection[str]) -> None:
 def _is_quiet(world: World, broken: Collection[str]) -> bool:
     """Return whether the cluster has converged, and no election, request, or delayed message can still disturb it."""
     if not converged(world, broken) or world.leader() in broken:
+        return False
+    if not all_voters_have_their_disks(world, broken):  # The leader will restore the vote of a server that lost one.
         return False
     nodes = [host.node for host in world.hosts.values() if host.node is not None and not host.is_paused()]
     if any(job.stage != WATCHING for node in nodes for job in node.router.jobs.open.values()):
