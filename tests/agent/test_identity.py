@@ -249,7 +249,9 @@ def test_cloned_server_stops_but_a_restarted_or_moved_one_does_not(tmp_path: Pat
     with ExitStack() as stack:
         agents = {number: stack.enter_context(running(*machines.agent(number, 1, expect=3))) for number in (1, 2, 3)}
         wait_until(lambda: len(machines.peers(1)) == 3)
+        agents[3].process.send_signal(signal.SIGSTOP)  # A write during the copy would make it corrupt.
         shutil.copytree(tmp_path / "n3", tmp_path / "copy", ignore=shutil.ignore_patterns("*.tmp.tmp"))
+        agents[3].process.send_signal(signal.SIGCONT)
         ports = free_ports("127.0.0.1", 2)
         elsewhere = f"-http-port={ports[0]}", f"-rpc-port={ports[1]}"
         with running(*machines.agent(3, 1, expect=3), f"-data-dir={tmp_path / 'copy'}", *elsewhere) as copy:
