@@ -141,11 +141,10 @@ class World(Simulation[Host]):
         self.reference = Reference(machine, self._report_mismatch, previous_machine) if compared else None
         if self.reference is not None:
             self._listen(self.reference.observe, (REQUEST, OUTCOME))
-        new_machine = (lambda _: machine()) if self.reference is None else self.reference.compared
         self._server_config = ServerConfig(
             settings=settings,
             node_settings=node_settings,
-            machine=new_machine,
+            machine=self._new_machine,
             disk=disk or DiskModel(),
             seed=seed,
             listeners=self.listeners,
@@ -412,6 +411,12 @@ class World(Simulation[Host]):
         return DiskFaults(self.hosts[name], self._record_fault)
 
     # Internals
+
+    def _new_machine(self, name: str) -> Machine:
+        # A server with another cluster's data applies that cluster's commands.
+        if self.reference is None or self.hosts[name].cluster_id != self.cluster_id:
+            return self._machine()
+        return self.reference.compared(name)
 
     def _set_up(self, name: str, contents: Restored) -> None:
         self.place(Host(self._members.infos[name], name, contents, self._server_config, self._history))

@@ -5,11 +5,12 @@ import pytest
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.final_repair import converge
 from raftsim.server.cluster_id import new_cluster_id
-from raftsim.server.requests import OK, REFUSED, Join, Outcome
+from raftsim.server.requests import OK, REFUSED, Command, Join, Outcome, TransferLeadership
 from raftsim.sim import world as world_module
 from raftsim.sim.disk import FORMS, DiskModel, Form
 from raftsim.sim.world import World
 from raftsim.storm.cluster_queries import all_voters_have_their_disks
+from tests.machine.tickets import Tickets
 
 
 def value_of(outcome: Outcome) -> str:
@@ -76,3 +77,14 @@ def test_legacy_cluster_id_lets_stale_server_return_old_values(monkeypatch: pyte
         give_stale_data(world, "n3")
         values.add(value_of(world.request("n3", get("x"))))
     assert "old" in values
+
+
+def test_earlier_clusters_commands_are_not_compared_with_the_reference() -> None:
+    world = World(3, machine=Tickets, compared=True)
+    assert world.request("n1", Command(b"sell")).value == 1
+    assert world.request("n1", TransferLeadership()).kind == OK  # From here on, the clusters' indexes differ.
+    world.restart_with_stale_data("n3", [Command(b"sell")] * 10)
+    world.run(1)
+    assert world.hosts["n3"].node.applied_index > 10
+    assert [world.request("n1", Command(b"sell")).value for _ in range(12)] == list(range(2, 14))
+    assert not world.violations
