@@ -15,7 +15,7 @@ ALLOWED = {
     "agent/address_templates.py": ({"exists", "read_text"}, "reads the host's network interfaces from /proc"),
     "agent/import_state_machine.py": ({"spec_from_file_location"}, "imports Python code"),
     "agent/main.py": ({"tempfile"}, "creates the temporary data directory for -dev"),
-    "agent/output_files.py": ({"exists", "mkdir", "open", "os.replace"}, "writes the log file, which is only output"),
+    "agent/output_files.py": ({"mkdir", "open", "os.replace"}, "writes the log file, which is only output"),
     "agent/pickled_factory.py": ({"isfile", "read_bytes"}, "finds the Python files that a replay must import"),
     "agent/verdict_process.py": ({"FileIO"}, "reads a pipe from a child process"),
 }
