@@ -82,3 +82,4 @@ async def test_lost_connection_is_reported(visit: Visit) -> None:
     with PageServer(0, feed=lambda: (lines for lines in feed)) as server:
         page = await visit(server.url)
         await expect(page.get_by_role("heading", name="Lost connection to the cluster")).to_be_visible()
+        await visit.leave()
