@@ -75,6 +75,7 @@ async def test_history_stays_visible_after_the_cluster_exits(visit: Visit) -> No
             "Disconnected from the cluster; its history is still available"
         )
         await expect(page.locator("#what")).to_have_text("n1 is paused")
+        await visit.leave()
 
 
 async def test_lost_connection_is_reported(visit: Visit) -> None:
