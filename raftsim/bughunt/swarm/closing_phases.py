@@ -28,7 +28,6 @@ from raftsim.faults.kinds.links import CutLinks, Isolate
 from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.faults.partition_shapes import links_around
 from raftsim.server.requests import TransferLeadership
-from raftsim.sim.disk import BYTES
 from raftsim.storm.cluster_queries import all_voters_have_their_disks
 
 REGAIN_VOTE_S: Final = 10.0  # time limit for a server that lost its disk to regain its vote
@@ -107,8 +106,7 @@ class ClosingPhases:
 
     @AFTER_ANY_RECOVERY.add()
     def strain_disks(self, rng: Random) -> None:
-        if self._setup.disk_form == BYTES:
-            strain_disks(self._world, rng, self._unavailable)
+        strain_disks(self._world, rng, self._unavailable)
 
     @AFTER_ANY_RECOVERY.add()
     def expire_lease(self, rng: Random) -> None:

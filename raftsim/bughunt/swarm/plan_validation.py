@@ -100,6 +100,8 @@ def _check_closing_step(step: Step, plan: RunPlan, setup: Setup) -> None:
     actions = [other.action for other in plan.steps]
     if step.at_s != plan.storm_s or actions.count(step.action) > 1:
         raise ValueError(f"{step.action} can only run once, at the end of the storm (at_s: {plan.storm_s:g})")
+    if step.action == "strain_disks" and setup.disk_form == RECORDS:
+        raise ValueError(f"{step.action} requires 'disk_form: bytes'")
     if step.action not in PARTIAL_RECOVERY:
         return
     if 2 * len(servers := step.arguments["servers"]) >= setup.servers:

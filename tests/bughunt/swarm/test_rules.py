@@ -85,6 +85,11 @@ def test_closing_action_finds_mutant(mutant, plan):
     assert run(replace(failed_plan, steps=())).verdict == "pass"
 
 
+def test_disks_of_records_cannot_be_strained():
+    with pytest.raises(ValueError, match="strain_disks requires 'disk_form: bytes'"):
+        plan_of({}, (8.0, "strain_disks"))
+
+
 def test_timer_must_not_restart_for_a_rejected_candidate_with_a_higher_term(monkeypatch):
     def on_vote(raft, message, now):
         term = raft.term
