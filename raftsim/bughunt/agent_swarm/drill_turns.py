@@ -62,9 +62,9 @@ _OUTAGE_TURNS: Final = (
     _Turn("rebuild", {"fresh_backup": (True,)}, _SLOW_DNS),
 )
 # No drill can follow these. One may leave a membership request pending, and the other leaves the clocks hours apart.
-_FINAL: Final = ("degraded", "survive_errors")
+FINAL_DRILLS: Final = ("degraded", "survive_errors")
 _IDLING: Final = ("replace_leader", "second_outage")  # These idle the users, whose load the other drills need.
-_SHARED: Final = [name for name in DRILLS if name not in _FINAL]
+_SHARED: Final = [name for name in DRILLS if name not in FINAL_DRILLS]
 
 
 def draw_drills(seed: int) -> tuple[list[dict[str, Any]], dict[str, Any]]:
@@ -85,4 +85,4 @@ def draw_drills(seed: int) -> tuple[list[dict[str, Any]], dict[str, Any]]:
 
 
 def _rank(drill: dict[str, Any]) -> tuple[bool, bool]:
-    return drill["action"] in _FINAL, drill["action"] in _IDLING
+    return drill["action"] in FINAL_DRILLS, drill["action"] in _IDLING

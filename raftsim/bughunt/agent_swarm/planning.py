@@ -5,7 +5,7 @@ from random import Random
 from typing import Any, Final, NamedTuple
 
 from raftsim.bughunt.agent_swarm.cluster_setup import CHOICES, DNS, Setup, draw_setup
-from raftsim.bughunt.agent_swarm.drill_turns import draw_drills
+from raftsim.bughunt.agent_swarm.drill_turns import FINAL_DRILLS, draw_drills
 from raftsim.bughunt.agent_swarm.drills import DRILLS
 from raftsim.bughunt.agent_swarm.oracle.users import draw_users, validate_user
 from raftsim.bughunt.agent_swarm.procedures import MISTAKES, PROCEDURES
@@ -182,8 +182,12 @@ def _validate_setup(setup: Mapping[str, Any]) -> None:
     drill = values.pop("drill", {})
     check_settings(CHOICES, values)
     if drill != {}:
-        for each in drill if drill and isinstance(drill, list) else [drill]:
+        drills = drill if drill and isinstance(drill, list) else [drill]
+        for each in drills:
             _validate_drill(each)
+        for each in drills[:-1]:
+            if each["action"] in FINAL_DRILLS:
+                raise ValueError(f"{each['action']} must be the last drill, because it doesn't leave a healthy cluster")
 
 
 def _validate_drill(drill: object) -> None:

@@ -9,6 +9,7 @@ from raftsim.bughunt.agent_swarm.cluster_setup import CHOICES, Setup
 from raftsim.bughunt.agent_swarm.drills import DRILLS
 from raftsim.bughunt.agent_swarm.planning import OPERATIONS, USER, generate, validate
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS
+from raftsim.bughunt.plans.run_plan import RunPlan
 from raftsim.faults.catalog import SERVER_FAULTS
 from tests.bughunt.agent_swarm.plans import fault, plan_of
 
@@ -79,3 +80,9 @@ def test_docstrings_list_every_action_and_setting():
     actions = OPERATIONS | FAULTS | DRILLS
     names = [*CHOICES, *actions, *(key for action in actions.values() for key in action.parameters)]
     assert [name for name in names if f"`{name}`" not in text] == []
+
+
+def test_no_drill_may_follow_a_final_one() -> None:
+    drills = [{"action": "survive_errors", "server": "leader"}, {"action": "blackout"}]
+    with pytest.raises(ValueError, match="survive_errors must be the last drill"):
+        validate(RunPlan("agent", 1, 1.0, {"drill": drills}, ()))
